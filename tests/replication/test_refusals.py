@@ -7,7 +7,7 @@ import pytest
 
 from nacos_core.errors import InvalidParameter, OutcomeUnknown
 from nacos_core.features.ai.state import Resources
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
 from nacos_core.features.config.gray_commands import PromoteGray
@@ -138,7 +138,7 @@ def test_edit_that_is_refused_after_its_check_is_a_failure(
     )
     outcome = log.apply(ApplyChanges([ConfigChange(each, "") for each in parts]) if is_apply else transact(*parts))
     assert outcome == ["failed", "the change was made without its part config.publish dev:G:config/a: cas"]
-    assert (log.state.hub.configs.count("dev"), log.state[ChangeLog].last_number("apply")) == (1, int(is_apply))
+    assert (log.state.hub.configs.count("dev"), log.state[ChangeStore].last_number("apply")) == (1, int(is_apply))
     assert list(log.state.failed_indexes) == [1]
 
 

@@ -10,7 +10,7 @@ import pytest
 import trio
 from msgspec.structs import replace
 
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.review.commands import decisions
 from nacos_core.features.review.commands.decisions import RejectRequest
@@ -109,7 +109,7 @@ def skip_the_removals_of_an_apply(patch: pytest.MonkeyPatch) -> None:
 
 
 def acknowledge_refused_applies(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, ApplyChanges.apply, "return refusal", 'return state[ChangeLog].take_number("apply")')
+    rewrite(patch, ApplyChanges.apply, "return refusal", 'return state[ChangeStore].take_number("apply")')
 
 
 def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
@@ -123,7 +123,7 @@ def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
 
 
 def applies_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(ChangeLog, "restore", lambda self, saved: None)
+    patch.setattr(ChangeStore, "restore", lambda self, saved: None)
 
 
 # --- rollouts ---------------------------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 
-from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.features.rollouts.stored_reasons import list_parts
 
 TABLE = Path(__file__).parents[2] / "console" / "src" / "views" / "rollouts" / "reasons.ts"

@@ -11,9 +11,9 @@ from nacos_core.features.access import commands as access
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.state import Resource, Resources, Version
-from nacos_core.features.change_log.commands import NoteBulkWrite, PartOf
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
+from nacos_core.features.change_store.commands import NoteBulkWrite, PartOf
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, ConfigChange, UndoChange, revision_of
@@ -122,7 +122,7 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield naming.RegisterPersistent(*SERVICE, INSTANCE)
     yield instance_log.ChangeInstances("ann", "", [naming.DeregisterPersistent(*SERVICE, INSTANCE)])
     yield instance_log.RestoreInstances(
-        "bob", "", 1, SERVICE, instance_log.read_edits(state[ChangeLog].find("instance-1").instances)
+        "bob", "", 1, SERVICE, instance_log.read_edits(state[ChangeStore].find("instance-1").instances)
     )
     yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
@@ -260,7 +260,9 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     yield ApproveRequest(reviews.last_id, "bob", 2, "")
     yield RunDueRequest(reviews.last_id)
     yield ProtectWithAi("dev")
-    prompt = Resource("dev", "prompt", "h", labels={"latest": "1"}, versions=(Version("1", "online", files={}),))
+    prompt = Resource(
+        "dev", "prompt", "h", labels={"latest": "1"}, versions=(ResourceVersion("1", "online", files={}),)
+    )
     change = ChangeResource(*prompt.key, 0, prompt, "create")
     yield SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
     yield ApproveRequest(reviews.last_id, "bob", 1, "")

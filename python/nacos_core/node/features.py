@@ -10,7 +10,7 @@ from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
 from nacos_core.features.backup import feature as backup
-from nacos_core.features.change_log import feature as change_log
+from nacos_core.features.change_store import feature as change_store
 from nacos_core.features.changes import feature as changes
 from nacos_core.features.clocks import feature as clocks
 from nacos_core.features.config import feature as config
@@ -43,7 +43,7 @@ FEATURES: Final = (
     sites.FEATURE,
     memory.FEATURE,
     clocks.FEATURE,
-    change_log.FEATURE,
+    change_store.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,
     values.FEATURE,

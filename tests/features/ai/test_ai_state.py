@@ -18,7 +18,7 @@ from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT, TEMPLATE
-from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
 from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, Outcome, encode, read_outcome
@@ -81,7 +81,7 @@ def test_empty_files_count_for_the_limit_with_their_memory() -> None:
     resources = Resources()
     tracemalloc.start()
     try:
-        version = Version("1", "online", files=dict.fromkeys(map(str, range(1000)), b""))
+        version = ResourceVersion("1", "online", files=dict.fromkeys(map(str, range(1000)), b""))
         resources.put(("public", "skill", "a"), Resource("public", "skill", "a", versions=(version,)))
         assert resources.size_bytes >= tracemalloc.get_traced_memory()[0]
     finally:

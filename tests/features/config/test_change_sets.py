@@ -5,8 +5,8 @@ import pytest
 
 from nacos_core._core import Hub
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_log import released
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store import released
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, build_reversals, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
@@ -34,7 +34,7 @@ def build(state, **contents):
 
 
 def build_undo(state, id):
-    return ApplyChanges(build_reversals(state.hub, state[ChangeLog].find(id).configs, None, None))
+    return ApplyChanges(build_reversals(state.hub, state[ChangeStore].find(id).configs, None, None))
 
 
 def test_refused_set_changes_nothing():
@@ -73,7 +73,7 @@ def test_records_are_bounded_and_survive_a_snapshot(monkeypatch):
         run(state, build(state, a=content))
     restored.restore(state.freeze().encode())
     assert restored.freeze().digests() == state.freeze().digests()
-    assert [each.id for each in restored[ChangeLog]] == ["apply-2", "apply-3"]
+    assert [each.id for each in restored[ChangeStore]] == ["apply-2", "apply-3"]
     assert run(restored, build_undo(restored, "apply-3")) == 4
     assert restored.hub.configs.get("public", "g", "a").content == b"2"
 

@@ -12,7 +12,7 @@ from nacos_core import open_node
 from nacos_core._core import DataKeys, Log
 from nacos_core.errors import DataTooLarge
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.backup.tasks import Backups
 from nacos_core.replication.stream import PIECE_BYTES, Stream
 from nacos_core.system import resources
@@ -54,7 +54,7 @@ async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path
     async with open_node(port=None, data=tmp_path) as node:
         await publish_all(node)
         for number in range(COUNT):
-            version = Version("1", "draft", files={"a": os.urandom(SIZE)})
+            version = ResourceVersion("1", "draft", files={"a": os.urandom(SIZE)})
             resource = Resource("public", "skill", f"s{number}", versions=(version,))
             await node._proposer.apply(ChangeResource(*resource.key, 0, resource, "upload"))
         digests = node.state_machine.freeze().digests()

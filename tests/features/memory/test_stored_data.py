@@ -13,7 +13,7 @@ from nacos_core import open_node
 from nacos_core.errors import MemoryFull
 from nacos_core.features.accounts.commands import CreateUser, RemoveUser, SetAdministrator
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.gray_commands import PublishGray
@@ -67,7 +67,7 @@ def config(number: int, size: int = LARGE, name: str = "") -> PublishConfig:
 
 
 def skill(number: int, files_count: int = 1, size: int = LARGE) -> ChangeResource:
-    version = Version("1", "draft", files={str(each): bytes(size) for each in range(files_count)})
+    version = ResourceVersion("1", "draft", files={str(each): bytes(size) for each in range(files_count)})
     resource = Resource("public", "skill", f"s{number}", versions=(version,))
     return ChangeResource(*resource.key, 0, resource, "upload")
 

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from nacos_core.features import rollouts
-from nacos_core.features.change_log.reasons import REASON_CODES_VERSION, Reason, to_stored
+from nacos_core.features.change_store.reasons import REASON_CODES_VERSION, Reason, to_stored
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.commands import DecideWithEvidence, EndRollout
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence, Verdict

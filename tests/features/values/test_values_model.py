@@ -3,7 +3,7 @@
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, build_reversals, revision_of
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, PublishGrayTemplate, RemoveGray
@@ -61,7 +61,7 @@ def build(state, step):
         case "rollback", key if events := configs.history(*key, 0, 1)[1]:
             return config.RollbackConfig(*key, events[0].id)
         case "undo", _:
-            log = state[ChangeLog]
+            log = state[ChangeStore]
             record = log.find(f"apply-{(number := log.last_number('apply'))}")
             undone = [build_reversal(state[Values], log, each, number) for each in record.values]
             return add_values(

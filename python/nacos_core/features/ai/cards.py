@@ -13,7 +13,7 @@ from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.domain.naming.model import Instance
 from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -117,7 +117,7 @@ def parse_card(content: bytes) -> Card:
     return card
 
 
-def read_card(state: "StateMachine", agent: Resource, version: Version) -> Card:
+def read_card(state: "StateMachine", agent: Resource, version: ResourceVersion) -> Card:
     """Return a stored card in the form that all clients decode."""
     card = msgspec.json.decode(AGENT.read_files(state, agent, version)[CARD], type=Card)
     return a2a.for_clients(card if version.attributes.items() >= _UNITED.items() else a2a.repair(card))
@@ -138,7 +138,7 @@ def service_name(name: str, version: str) -> str:
 
 
 def show_card(
-    state: "StateMachine", agent: Resource, version: Version, registration: str, *, is_for_calls: bool = False
+    state: "StateMachine", agent: Resource, version: ResourceVersion, registration: str, *, is_for_calls: bool = False
 ) -> Card:
     """Return a card for clients. With the registration ``SERVICE``, registered endpoints replace its addresses.
 

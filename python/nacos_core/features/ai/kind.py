@@ -9,7 +9,7 @@ import msgspec
 from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
 from nacos_core.results.ai import Scope
 from nacos_core.system.clock import timestamp
 
@@ -96,7 +96,7 @@ class Kind:
         """Return the version that some files declare; empty if they declare none."""
         return ""
 
-    def choose_latest(self, versions: list[Version]) -> Version:
+    def choose_latest(self, versions: list[ResourceVersion]) -> ResourceVersion:
         """Return the version that follows a latest one that went offline or was deleted."""
         return max(versions, key=lambda each: rank(each.name))
 
@@ -113,7 +113,7 @@ class Kind:
         """Return the names of all resources, in any order."""
         return state[Resources].names(namespace, self.name)
 
-    def read_files(self, state: "StateMachine", resource: Resource, version: Version) -> Files:
+    def read_files(self, state: "StateMachine", resource: Resource, version: ResourceVersion) -> Files:
         """Return the files of a version."""
         return state[Resources].files(resource.key, version.name) if version.files is None else version.files
 

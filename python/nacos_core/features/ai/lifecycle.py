@@ -17,7 +17,7 @@ from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import Denied
 from nacos_core.features.ai.kind import Actor, Kind, check_word, rank
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.results.ai import Status
 
 AI_VERSIONS_COUNT_MAX: Final = 1000
@@ -52,7 +52,7 @@ def check_write(kind: Kind, resource: Resource, actor: Actor) -> None:
         raise Denied(f"User '{actor.user}' may not change the {kind.title} {resource.name}: ask its owner for a grant.")
 
 
-def get_version(kind: Kind, resource: Resource, version: str) -> Version:
+def get_version(kind: Kind, resource: Resource, version: str) -> ResourceVersion:
     """Return a version, whatever its status."""
     found = resource.find(version)
     if found is None:
@@ -60,14 +60,14 @@ def get_version(kind: Kind, resource: Resource, version: str) -> Version:
     return found
 
 
-def get_draft(kind: Kind, resource: Resource) -> Version:
+def get_draft(kind: Kind, resource: Resource) -> ResourceVersion:
     """Return the draft."""
     if resource.draft is None:
         raise Refused(Reason.NOT_FOUND, f"No editing draft exists for {kind.title}: {resource.name}")
     return resource.draft
 
 
-def select(kind: Kind, resource: Resource, version: str = "", label: str = "") -> Version:
+def select(kind: Kind, resource: Resource, version: str = "", label: str = "") -> ResourceVersion:
     """Return the version for an administrator: by name, else by label, else the latest, else the newest."""
     if label and not version and label not in resource.labels:
         raise Refused(kind.version_absent, f"{kind.title} label not found: {resource.name}@{label}")
@@ -75,7 +75,7 @@ def select(kind: Kind, resource: Resource, version: str = "", label: str = "") -
     return get_version(kind, resource, kind.spell_version(version) or resource.labels.get(label or LATEST, newest))
 
 
-def resolve(kind: Kind, resource: Resource, version: str = "", label: str = "") -> Version:
+def resolve(kind: Kind, resource: Resource, version: str = "", label: str = "") -> ResourceVersion:
     """Return the version for an application, which must be online. An unknown label gives the latest, as in Nacos."""
     if not resource.is_enabled:
         raise Refused(kind.absent, f"{kind.title} is disabled: {resource.name}")
@@ -116,7 +116,9 @@ def add_version(
     if len(resource.versions) >= AI_VERSIONS_COUNT_MAX:
         text = f"has {len(resource.versions)} versions, the maximum: delete one first"
         raise Refused(Reason.INVALID, f"{kind.title} `{resource.name}` {text}")
-    resource = replace(resource, versions=(*resource.versions, Version(version, status, created_ms=actor.now_ms)))
+    resource = replace(
+        resource, versions=(*resource.versions, ResourceVersion(version, status, created_ms=actor.now_ms))
+    )
     resource = settle(kind, resource, version if status == "online" and is_latest else "")
     return change_version(kind, resource, actor, files, version, message=message, modes=modes)
 
@@ -256,7 +258,7 @@ def _check_governs(resource: Resource, actor: Actor) -> None:
         raise Denied(f"Only the owner of {resource.name} or an administrator may change its owner, scope and grants.")
 
 
-def _with(resource: Resource, version: Version) -> Resource:
+def _with(resource: Resource, version: ResourceVersion) -> Resource:
     versions = tuple(version if each.name == version.name else each for each in resource.versions)
     return replace(resource, versions=versions)
 

@@ -10,7 +10,7 @@ from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import LATEST_GROUP, Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor, Content, Kind
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.transactions import Transaction
 
@@ -89,7 +89,7 @@ def write_files(template: str, variables: str) -> Files:
     return {TEMPLATE: template.encode(), VARIABLES: variables.strip().encode() or b"null"}
 
 
-def show_prompt(prompt: Resource, version: Version, files: Files) -> dict[str, object]:
+def show_prompt(prompt: Resource, version: ResourceVersion, files: Files) -> dict[str, object]:
     """Return a version for applications."""
     shown = {
         "promptKey": prompt.name,

@@ -48,7 +48,7 @@ from nacos_core.features.ai.release import (
     read_version,
     write_files,
 )
-from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.results.ai import Status
@@ -84,7 +84,7 @@ class McpKind(Kind):
     def refuse_version(self, resource: Resource, version: str) -> Refused:
         return Refused(self.version_absent, f"mcp server `{id_of(resource)}` for version `{version}` not found")
 
-    def choose_latest(self, versions: list[Version]) -> Version:
+    def choose_latest(self, versions: list[ResourceVersion]) -> ResourceVersion:
         return versions[-1]
 
     def read_version(self, files: Files) -> str:
@@ -139,7 +139,7 @@ class McpKind(Kind):
     def names(self, state: "StateMachine", namespace: str) -> Iterable[str]:
         return {*super().names(state, namespace), *(name for name, _ in state[McpIndex].entries(namespace))}
 
-    def read_files(self, state: "StateMachine", resource: Resource, version: Version) -> Files:
+    def read_files(self, state: "StateMachine", resource: Resource, version: ResourceVersion) -> Files:
         row = state[Resources].get_by_id(resource.namespace, id_of(resource)) if resource.revision else None
         own = version.files if row is None else super().read_files(state, row, version)
         return own or documents.find_files(state.hub, resource.namespace, id_of(resource), version.name)
@@ -181,7 +181,7 @@ def id_of(server: Resource) -> str:
     return server.attributes["id"]
 
 
-def read_detail(state: "StateMachine", server: Resource, version: Version, now_ms: int) -> Document:
+def read_detail(state: "StateMachine", server: Resource, version: ResourceVersion, now_ms: int) -> Document:
     """Return a version with its tools, resources and endpoints."""
     detail = view.build_detail(state.hub, _record(server, {}), version.name, _get_files(state, server, version), now_ms)
     return detail if server.is_enabled else {**detail, "enabled": False}
@@ -263,7 +263,7 @@ class _Change:
     def build_row(self) -> Resource:
         """Return the server for ``Resources``, with the files of the versions that are no configurations."""
 
-        def place(version: Version) -> Version:
+        def place(version: ResourceVersion) -> ResourceVersion:
             if version.name in self._new:
                 return replace(version, files={})
             return replace(version, files=self._read(version)) if version.name in self._old else version
@@ -292,10 +292,10 @@ class _Change:
             *key, md5=configs.md5(*key), publications=publications, others=[*others, *self._change_addresses()]
         )
 
-    def _read(self, version: Version) -> Files:
+    def _read(self, version: ResourceVersion) -> Files:
         return MCP.read_files(self._state, self._before, version)
 
-    def _specifications(self, versions: Iterable[Version | None]) -> Iterator[Specification]:
+    def _specifications(self, versions: Iterable[ResourceVersion | None]) -> Iterator[Specification]:
         return (read_specification(files[SERVER]) for each in versions if each and (files := self._read(each)))
 
     def _build_record(self) -> ServerRecord:
@@ -370,7 +370,7 @@ def _merge(state: "StateMachine", namespace: str, server_id: str, row: Resource 
     versions = {each.name: each for each in server.versions if each.status != "online" or each.name in listed}
     for each in record.versions:
         time_ms = _read_time(each.release_date or "")
-        version = versions.get(each.version) or Version(
+        version = versions.get(each.version) or ResourceVersion(
             name=each.version, status="online", author="", message="", created_ms=time_ms, updated_ms=time_ms
         )
         own = {"description": _read_description(record.list_fields)} if each.is_latest else {}
@@ -391,7 +391,7 @@ def _record(server: Resource, fields: Document) -> ServerRecord:
     return record.with_latest(server.labels.get(lifecycle.LATEST, ""))
 
 
-def _get_files(state: "StateMachine", server: Resource, version: Version) -> Files:
+def _get_files(state: "StateMachine", server: Resource, version: ResourceVersion) -> Files:
     files = MCP.read_files(state, server, version)
     if not files:
         raise MCP.refuse_version(server, version.name)

@@ -18,7 +18,7 @@ _FILE_BYTES, _VERSION_BYTES = 128, 1024
 """Memory that a file and a version need even if they are empty."""
 
 
-class Version(msgspec.Struct, frozen=True, array_like=True):
+class ResourceVersion(msgspec.Struct, frozen=True, array_like=True):
     """One version of a resource."""
 
     name: str
@@ -56,7 +56,7 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
     tags: tuple[str, ...] = ()
     labels: dict[str, str] = {}
     """Names of versions by label, ``latest`` included."""
-    versions: tuple[Version, ...] = ()
+    versions: tuple[ResourceVersion, ...] = ()
     """In order of creation."""
     created_ms: int = 0
     updated_ms: int = 0
@@ -76,21 +76,21 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
         return self.scope == "PRIVATE" and bool(self.owner)
 
     @property
-    def latest(self) -> Version | None:
+    def latest(self) -> ResourceVersion | None:
         """The version for clients that ask for none."""
         return self.find(self.labels.get("latest", ""))
 
     @property
-    def draft(self) -> Version | None:
+    def draft(self) -> ResourceVersion | None:
         """The only version that may be changed."""
         return next((each for each in self.versions if each.status == "draft"), None)
 
     @property
-    def online(self) -> list[Version]:
+    def online(self) -> list[ResourceVersion]:
         """The versions that clients get while it is enabled."""
         return [each for each in self.versions if each.status == "online"]
 
-    def find(self, version: str) -> Version | None:
+    def find(self, version: str) -> ResourceVersion | None:
         """Return a version, or None."""
         return next((each for each in self.versions if each.name == version), None)
 

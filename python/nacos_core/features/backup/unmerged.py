@@ -20,7 +20,7 @@ from nacos_core.consensus.raft.eras import Divergence, Takeover, era_of, find_di
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.backup.unmerged_comparison import infer_revocations
 from nacos_core.features.backup.unmerged_files import Report, UnmergedFiles
-from nacos_core.features.backup.unmerged_list import KeptChange, KeptValue, UnmergedList, Version
+from nacos_core.features.backup.unmerged_list import KeptChange, KeptConfig, KeptValue, UnmergedList
 from nacos_core.features.backup.unmerged_search import Search
 from nacos_core.system.damage import DAMAGED_FOLDER
 from nacos_core.system.troubles import Trouble
@@ -60,7 +60,7 @@ class Part(msgspec.Struct, frozen=True):
     """The answer of one member."""
 
     changes: list[KeptChange] = []
-    version: Version | None = None
+    version: KeptConfig | None = None
     is_complete: bool = True
     backup: str = ""
     value: KeptValue | None = None

@@ -5,7 +5,7 @@ from typing import Final
 from nacos_core.features.backup.unmerged import TOPIC, Part, Question, Unmerged
 from nacos_core.features.backup.unmerged_comparison import Comparison, is_shared
 from nacos_core.features.backup.unmerged_files import Report, list_due_reports
-from nacos_core.features.backup.unmerged_list import RELEASED, KeptChange, KeptValue, Version, keep_latest
+from nacos_core.features.backup.unmerged_list import RELEASED, KeptChange, KeptConfig, KeptValue, keep_latest
 from nacos_core.results.cluster import ComparedChange, UnmergedChange, UnmergedChanges
 from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
@@ -38,8 +38,8 @@ class UnmergedConfig(Parameters):
     data_id: str = text("dataId", "Data id.", required=ALWAYS)
 
 
-@endpoint(POST(f"{_PATH}/reveal"), access="administrator", response=Version, statuses=(404,))
-async def reveal_unmerged_config(call: Call, asked: UnmergedConfig) -> Version:
+@endpoint(POST(f"{_PATH}/reveal"), access="administrator", response=KeptConfig, statuses=(404,))
+async def reveal_unmerged_config(call: Call, asked: UnmergedConfig) -> KeptConfig:
     """Return the last version of a configuration that the former primary site had, with its secrets."""
     key = asked.namespace, asked.group, asked.data_id
     parts, _ = await _ask(call, Question(key))

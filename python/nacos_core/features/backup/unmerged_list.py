@@ -78,7 +78,7 @@ class KeptChange(UnmergedChange, frozen=True, omit_defaults=True):
         return self.action in REVOCATIONS
 
 
-class Version(msgspec.Struct, frozen=True, rename="camel"):
+class KeptConfig(msgspec.Struct, frozen=True, rename="camel"):
     """The last version of a configuration."""
 
     time_ms: int
@@ -124,7 +124,7 @@ class UnmergedList(msgspec.Struct, frozen=True):
     """The changes of one member, the oldest first."""
 
     changes: list[KeptChange] = []
-    versions: dict[Key, Version] = {}
+    versions: dict[Key, KeptConfig] = {}
     is_complete: bool = True
     """Whether it has no ``gaps``. Version 0.4.0 reads this."""
     values: dict[Key, KeptValue] = {}

@@ -24,12 +24,12 @@ from nacos_core.features.backup.unmerged_list import (
     Grants,
     Item,
     KeptChange,
+    KeptConfig,
     KeptValue,
     Mark,
     UnmergedList,
-    Version,
 )
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import RemoveConfig, TrimHistory
@@ -75,7 +75,7 @@ class Search:
         self._items: set[Item] = set()
         self._removed_ms: dict[Item, int] = {}
         self._changes: dict[object, KeptChange] = {}
-        self._versions: dict[Key, Version] = {}
+        self._versions: dict[Key, KeptConfig] = {}
         self._values: dict[Key, KeptValue] = {}
         self.found: UnmergedList | None = None
         """The result. None: no write has left the log."""
@@ -170,7 +170,7 @@ class Search:
     def _add_records(self, since_ms: int) -> None:
         """Add the requests, whose commands do not name them, and other changes whose commands may be missing."""
         kinds = ("request", "rollout", "instance") if self._gaps else ("request",)
-        for record in self._state[ChangeLog]:
+        for record in self._state[ChangeStore]:
             if record.time_ms >= since_ms and record.kind in kinds and record.state != "draft":  # drafts are private
                 name = "{}:{}:naming/{}".format(*record.instances.service) if record.instances else record.released_id
                 detail = f"{record.state}: {record.message}".removesuffix(": ")
@@ -212,7 +212,9 @@ class Search:
             return change
         attributes = {name: value for name, value in config.attributes().items() if value}
         time_ms, number = change.order
-        self._versions[key] = Version(time_ms, config.text, config.type, config.encrypted_data_key, attributes, number)
+        self._versions[key] = KeptConfig(
+            time_ms, config.text, config.type, config.encrypted_data_key, attributes, number
+        )
         references = []
         if config.values:
             with suppress(CommandRefused):

@@ -1,4 +1,4 @@
-"""The list of changes and their undoing. It reads ``change_log``, the history, requests and rollouts."""
+"""The list of changes and their undoing. It reads ``change_store``, the history, requests and rollouts."""
 
 from collections.abc import Iterator
 from functools import partial

@@ -7,11 +7,11 @@ from msgspec.structs import replace
 
 from nacos_core import limits
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import Record
-from nacos_core.features.change_log.state import ChangeLog, is_number, read_event_id
+from nacos_core.features.change_store.records import Record
+from nacos_core.features.change_store.state import ChangeStore, is_number, read_event_id
 from nacos_core.features.changes.items import find_items
 from nacos_core.features.changes.model import Change, rank_of
-from nacos_core.features.changes.released import ReleasedChanges, is_promotion
+from nacos_core.features.changes.released import ReleasedChanges, is_gray_promotion
 from nacos_core.features.config.history import Setbacks, read_events
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.state import Rollouts
@@ -50,7 +50,7 @@ class Index:
     """The changes at one moment. The caller runs ``build`` to its end before it uses them."""
 
     def __init__(self, state: "StateMachine") -> None:
-        self._state, self._configs, self._log = state, state.hub.configs, state[ChangeLog]
+        self._state, self._configs, self._store = state, state.hub.configs, state[ChangeStore]
         self._released = ReleasedChanges(state)
         self._rollouts = {each.id: each for each in state[Rollouts]}
         self.start = Cursor(self._configs.last_event_id + 1, (2,))
@@ -61,7 +61,7 @@ class Index:
 
     def build(self) -> Iterator[None]:
         """Read the records in small steps."""
-        stored = list(self._log)
+        stored = list(self._store)
         yield from self._released.build()
         guessed = self._released.records
         for record in (*stored, *(each for name, each in guessed.items() if name == each.key)):
@@ -136,18 +136,18 @@ class Index:
                 yield self._read(record), Cursor(0, own_rank)
 
     def _find_record(self, id: str) -> Record | None:
-        if (record := self._released.records.get(id) or self._log.find(id)) is not None:
+        if (record := self._released.records.get(id) or self._store.find(id)) is not None:
             return self._released.records.get(record.key, record)
         event = self._configs.history_event(read_event_id(id))
         return None if event is None else self._find_owner(event) or _record_event(event)
 
     def _find_owner(self, event: "HistoryEvent") -> Record | None:
-        if found := self._log.find_range(event.id):
+        if found := self._store.find_range(event.id):
             return self._find_record(found[2])
         if (owner := self._released.find_owner(event)) or event.gray is None:
             return owner
         older = self._configs.history_event(event.id - 1)
-        return self._find_record(f"event-{older.id}") if older and is_promotion(older, event) else None
+        return self._find_record(f"event-{older.id}") if older and is_gray_promotion(older, event) else None
 
     def _read(self, record: Record) -> Change:
         request = self._state[Reviews].get(record.request_number)
@@ -184,7 +184,7 @@ class Index:
             yield event
             if not wants(event.namespace):
                 unwanted.add(event.namespace)
-            found = self._log.find_range(event.id)
+            found = self._store.find_range(event.id)
             last_id = (found[0] if found else event.id) - 1
 
 

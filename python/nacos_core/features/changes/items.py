@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_log.records import Record
+from nacos_core.features.change_store.records import Record
 from nacos_core.features.changes.model import Item, operation_of
 from nacos_core.features.naming.instance_log import read_edits
 from nacos_core.features.review.state import Request

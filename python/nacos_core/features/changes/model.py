@@ -6,7 +6,7 @@ from typing import Final, get_args
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import Record
+from nacos_core.features.change_store.records import Record
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_log.records import ConfigItem, Record
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import ConfigItem, Record
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.changes.items import key_of
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.state import Rollout, Rollouts
@@ -36,17 +36,17 @@ class ReleasedChanges:
 
     def build(self) -> Iterator[None]:
         """Read the state in small steps."""
-        log = self._state[ChangeLog]
+        store = self._state[ChangeStore]
         applies: dict[int, list[Record]] = {}
-        for each in log:
+        for each in store:
             if not each.number and each.kind in ("apply", "value"):
                 applies.setdefault(each.time_ms, []).append(each)
         for request in list(self._state[Reviews]):
-            if log.find(request.name) is None:
+            if store.find(request.name) is None:
                 self._add_request(request, applies.get(request.changed_ms, []))
             yield
         for rollout in list(self._state[Rollouts]):
-            if log.find(rollout.name) is None:
+            if store.find(rollout.name) is None:
                 self._add_rollout(rollout)
             yield
 
@@ -122,7 +122,7 @@ class ReleasedChanges:
         return self._configs.history(*key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1][::-1]
 
 
-def is_promotion(older: "HistoryEvent", newer: "HistoryEvent") -> bool:
+def is_gray_promotion(older: "HistoryEvent", newer: "HistoryEvent") -> bool:
     """Return whether two events are a publication and the end of the gray release that it has promoted."""
     if (newer.id, key_of(newer), newer.stamped_ms) != (older.id + 1, key_of(older), older.stamped_ms):
         return False

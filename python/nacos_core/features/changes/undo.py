@@ -7,8 +7,8 @@ from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_log.records import ConfigItem, InstanceItems
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import ConfigItem, InstanceItems
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, revision_of
@@ -108,7 +108,7 @@ class Undo:
         state, record = self._state, self._change.record
         number = record.apply_number
         try:
-            values = [build_reversal(state[Values], state[ChangeLog], each, number) for each in record.values]
+            values = [build_reversal(state[Values], state[ChangeStore], each, number) for each in record.values]
             changes = change_sets.build_reversals(state.hub, record.configs, self._user, self._ip)
         except ConfigRefused as error:
             raise Obstacle("expired", self._change, str(error)) from None

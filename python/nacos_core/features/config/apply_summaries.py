@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from nacos_core.features.change_log.records import ConfigItem, Record, ValueItem
+from nacos_core.features.change_store.records import ConfigItem, Record, ValueItem
 from nacos_core.results.applies import AppliedConfig, AppliedValue, ApplyDetails, ApplySummary
 
 

@@ -11,8 +11,8 @@ from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, ValueItem
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem, ValueItem
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues, RemoveConfig
 from nacos_core.features.config.edits import FINISHED_BYTES_MAX, ConfigEdit, fill_all
 from nacos_core.features.config.refills import Refill
@@ -220,7 +220,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         refills = [(each, filling) for each, filling in self.fill_all(state) if isinstance(each, Refill) and filling]
         for creation in self._creations():
             creation.apply(state, index, now_ms)  # its outcome is whether the namespace is new
-        number = state[ChangeLog].take_number("apply")
+        number = state[ChangeStore].take_number("apply")
         self._change_values(state, number, now_ms, refills)
         configs, applied, incomplete = state.hub.configs, [], None
         first_id = configs.last_event_id
@@ -232,7 +232,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
                 applied.append(ConfigItem(key, each.operation, configs.last_event_id, revision_of(configs.get(*key))))
         if self.message:
             configs.annotate(first_id, self.message)
-        self.note_items(state[ChangeLog], applied, (each.key for each, _ in refills))
+        self.note_items(state[ChangeStore], applied, (each.key for each, _ in refills))
         return incomplete or number
 
     @property
@@ -240,11 +240,11 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         """An id of the change that it takes back, or an empty text."""
         return f"apply-{self.undoes}" if self.undoes else ""
 
-    def note_items(self, log: ChangeLog, configs: Iterable[ConfigItem], filled: Iterable[Key]) -> None:
+    def note_items(self, store: ChangeStore, configs: Iterable[ConfigItem], filled: Iterable[Key]) -> None:
         """Describe the present change as this apply."""
         items, values = tuple(configs), (ValueItem(it.namespace, it.name, it.operation, it.base) for it in self.values)
-        log.describe("value" if self.values and not items else "apply", self.source_user, self.message)
-        log.note(configs=items, values=tuple(values), filled=tuple(dict.fromkeys(filled)), undoes=self.undone_id)
+        store.describe("value" if self.values and not items else "apply", self.source_user, self.message)
+        store.note(configs=items, values=tuple(values), filled=tuple(dict.fromkeys(filled)), undoes=self.undone_id)
 
     def _change_values(
         self, state: "StateMachine", revision: int, now_ms: int, refills: list[tuple[Refill, Filling]]

@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import VALUE_GROUP
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command, Growth, NotApplied, Parts, RawOutcome, ResourceKey
@@ -84,7 +84,7 @@ def _mark(state: "StateMachine", keys: Iterable[Key], user: str | None) -> None:
     for key in keys:
         earlier, revision = marks.marks.get(key), find_revision(state, key)
         is_shared = earlier is not None and earlier.revision == revision and earlier.user != user
-        last_id = state[ChangeLog].last_number("apply") if key[1] == VALUE_GROUP else state.hub.configs.last_event_id
+        last_id = state[ChangeStore].last_number("apply") if key[1] == VALUE_GROUP else state.hub.configs.last_event_id
         marks.put(key, Mark(revision, last_id, None if is_shared else user))
 
 

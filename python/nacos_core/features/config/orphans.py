@@ -9,7 +9,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
-from nacos_core.features.change_log.commands import PartOf
+from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.gray_commands import RemoveGray
 

@@ -4,9 +4,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.features.change_log.reach import Loss, Reach
-from nacos_core.features.change_log.records import Record
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.reach import Loss, Reach
+from nacos_core.features.change_store.records import Record
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
@@ -33,7 +33,7 @@ class ForgetPast(Command, frozen=True, tag="history.forget"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         losses = state.hub.configs.forget_events(self.event_ids)
-        losses += map(_describe_loss, state[ChangeLog].delete(self.changes))
+        losses += map(_describe_loss, state[ChangeStore].delete(self.changes))
         for reference, revision in self.versions:
             if (by := state[Values].forget(reference, revision)) is not None:
                 losses.append(((reference.partition("/")[0], "", ""), by.user or "", by.changed_ms))

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.review.planned import list_awaited_changes
 from nacos_core.features.review.state import PENDING, Reviews
@@ -70,7 +70,7 @@ def _list_open_events(state: "StateMachine") -> Iterator[int]:
         if request.stage in PENDING and request.edits[0].action == "rollback":
             yield from (each.event_id for each in reviews.decode(request) if isinstance(each, RollbackConfig))
     for rollout in state[Rollouts].active.values():
-        if (record := state[ChangeLog].find(rollout.name)) is not None:
+        if (record := state[ChangeStore].find(rollout.name)) is not None:
             yield from (id for first, last in record.ranges for id in range(first, last + 1))
 
 

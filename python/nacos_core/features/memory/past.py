@@ -5,15 +5,15 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from nacos_core import _core
-from nacos_core.features.change_log.reach import Reach
-from nacos_core.features.change_log.records import Record
-from nacos_core.features.change_log.state import RECORDS_COUNT_MAX, ChangeLog
+from nacos_core.features.change_store.reach import Reach
+from nacos_core.features.change_store.records import Record
+from nacos_core.features.change_store.state import RECORDS_COUNT_MAX, ChangeStore
 from nacos_core.features.config.history import free_history
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.rules import Usage
 from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.review.state import Reviews
-from nacos_core.features.values.state import REMOVED_KEPT_COUNT, VERSIONS_KEPT_COUNT, Value, Values, Version
+from nacos_core.features.values.state import REMOVED_KEPT_COUNT, VERSIONS_KEPT_COUNT, Value, ValueRevision, Values
 from nacos_core.replication.commands import Command
 from nacos_core.replication.retention import OldRecord, Tiers
 
@@ -44,7 +44,7 @@ class Survey:
 
     def __init__(self, state: "StateMachine", since_ms: int) -> None:
         self._frozen, self._since_ms, self._is_lasting = state.freeze(), since_ms, state[Reach].is_lasting
-        self._changes = list(state[ChangeLog])
+        self._changes = list(state[ChangeStore])
         saved = state[Values].save()
         self._values = saved.values + saved.former_secrets
         self._requests = state[Reviews].closed()
@@ -162,7 +162,7 @@ def _list_removed(values: Sequence[Value]) -> Iterator[_Listed]:
             yield _Listed("versions", (value.reference, by.revision), record, expires)
 
 
-def _count_bytes(version: Version) -> int:
+def _count_bytes(version: ValueRevision) -> int:
     return _VERSION_BYTES + len(version.text or "") + len(version.message)
 
 

@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from nacos_core.common.names import Key
 from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.records import RECORDS_VERSION, InstanceItems
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import RECORDS_VERSION, InstanceItems
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import (
     InstanceName,
@@ -99,10 +99,10 @@ class _ByOperator(Command, frozen=True):
             state.hub.history.set_operator(None)
 
     def _record(self, state: "StateMachine", service: Key, edits: list[InstanceEdit], is_complete: bool = True) -> int:
-        log = state[ChangeLog]
-        log.describe("instance", self.user, self.message)
-        log.note(instances=InstanceItems(service, encode(edits), is_complete))
-        return log.take_number("instance")
+        store = state[ChangeStore]
+        store.describe("instance", self.user, self.message)
+        store.note(instances=InstanceItems(service, encode(edits), is_complete))
+        return store.take_number("instance")
 
 
 class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
@@ -186,7 +186,7 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
             for each in self.edits:
                 self._restore(state, each, index, now_ms)
         edits = [replace(each, before=each.after, after=each.before) for each in self.edits]
-        state[ChangeLog].note(undoes=f"instance-{self.undoes}")
+        state[ChangeStore].note(undoes=f"instance-{self.undoes}")
         return self._record(state, self.service, edits)
 
     def _restore(self, state: "StateMachine", edit: InstanceEdit, index: int, now_ms: int) -> None:

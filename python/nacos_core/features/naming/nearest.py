@@ -9,8 +9,8 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.sites.placement import SITES_VERSION
-from nacos_core.features.change_log.records import InstanceItems
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import InstanceItems
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.naming import wide_input
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, encode
 from nacos_core.replication.versions import VersionState
@@ -74,10 +74,10 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         if state[VersionState].used >= LISTED_VERSION and state[Minimums].current.get(self.key) != self.minimum:
-            log, (namespace, group, name) = state[ChangeLog], self.key
-            log.describe("instance", self.user, f"nearest first: {self.describe()[1]}")
-            log.note(instances=InstanceItems((namespace, group or "*", name or "*"), encode([])))
-            log.take_number("instance")
+            store, (namespace, group, name) = state[ChangeStore], self.key
+            store.describe("instance", self.user, f"nearest first: {self.describe()[1]}")
+            store.note(instances=InstanceItems((namespace, group or "*", name or "*"), encode([])))
+            store.take_number("instance")
         state[Minimums].set(self.key, self.minimum)
         return None
 

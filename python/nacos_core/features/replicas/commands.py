@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING, ClassVar
 
 from nacos_core.domain.releases import RELEASES
-from nacos_core.features.change_log.reach import Reach
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.reach import Reach
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 
@@ -27,7 +27,7 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         configs = state.hub.configs
-        has_gaps = configs.history_size()[0] + state[ChangeLog].count_reserved(0) < configs.last_event_id
+        has_gaps = configs.history_size()[0] + state[ChangeStore].count_reserved(0) < configs.last_event_id
         if has_gaps and state[Reach].is_lasting:
             state[Reach].note_upgrade(now_ms)
         return None

@@ -15,7 +15,7 @@ from nacos_core.common.names import Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, WithGray
@@ -141,7 +141,7 @@ def _check_earlier_releases(state: "StateMachine", request: Request, edit: Edit)
 
 
 def _refuse_reversal(state: "StateMachine", other: str, key: Key) -> CommandRefused:
-    id = state[ChangeLog].find_id(other)
+    id = state[ChangeStore].find_id(other)
     return CommandRefused(
         f"{id} changes {key[2]} first, and this write would revert that, because it was computed without it: repeat "
         f"the write when {id} has ended, or send a whole content that has both changes"
@@ -161,7 +161,7 @@ def check_rollouts(state: "StateMachine", commands: Sequence[Command], keys: Col
         is_single = rollout.id not in state[Rollouts].staged
         if is_single and edit.after is not None and md5(edit.after.content) == rollout.md5:  # this finishes it
             continue
-        id = state[ChangeLog].find_id(rollout.name)
+        id = state[ChangeStore].find_id(rollout.name)
         raise CommandRefused(
             f"{id} rolls out {key[2]}, and this write would revert that, because it was computed without it: wait "
             f"for the end of {id}, or abort it"
@@ -210,7 +210,7 @@ def check_renewal(state: "StateMachine", request: Request, renewed: list[Edit]) 
     stored, computed = _by_key(request.edits), set(request.computed_keys)
     for key, edit in _by_key(renewed).items():
         if key in computed and _describe_base(edit) != _describe_base(stored[key]):
-            id = state[ChangeLog].find_id(request.name)
+            id = state[ChangeStore].find_id(request.name)
             raise CommandRefused(
                 f"{id} was computed from another version of {key[2]} than that of "
                 f"{_find_last_change(state, request, edit)}, and a renewal does not merge: withdraw {id} and repeat "
@@ -231,8 +231,8 @@ def _content_of(version: Version | None) -> bytes | None:
 def _find_last_change(state: "StateMachine", request: Request, edit: Edit) -> str:
     """Return the id of the change after which an edit would take effect."""
     if planned := state[Reviews].find_plan(request).get(edit.key):
-        return state[ChangeLog].find_id(planned.name)
+        return state[ChangeStore].find_id(planned.name)
     for event in state.hub.configs.history(*edit.key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
         if event.gray is None or event.gray[0] == edit.release:
-            return state[ChangeLog].find_id(f"change-{event.id}")
+            return state[ChangeStore].find_id(f"change-{event.id}")
     return "today"

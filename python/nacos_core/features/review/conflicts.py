@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.edits import Edit, list_sharers
 from nacos_core.features.review.planned import PLANNED_VERSION, Planned, list_used_keys
 from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
@@ -33,7 +33,7 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
 
 def _check_access(state: "StateMachine", edit: Edit, earlier: Planned) -> None:
     if _changes_access(state, edit, earlier):
-        id, what = state[ChangeLog].find_id(earlier.name), f"{edit.key[2]} first, with another secrecy or sharing"
+        id, what = state[ChangeStore].find_id(earlier.name), f"{edit.key[2]} first, with another secrecy or sharing"
         raise CommandRefused(f"{id} changes {what}: schedule this after it is applied")
 
 
@@ -47,7 +47,7 @@ def _check_rollout(state: "StateMachine", edit: Edit, at_ms: int, now_ms: int) -
     earliest_end_ms = step_end_ms + (len(rollout.steps) - rollout.step) * pause_ms
     is_in_plan = rollout.id in state[Rollouts].staged  # see ``planned.list_rolling``
     if not is_in_plan or earliest_end_ms >= at_ms:
-        id = state[ChangeLog].find_id(rollout.name)
+        id = state[ChangeStore].find_id(rollout.name)
         raise CommandRefused(f"{id} rolls out {edit.key[2]}: wait for its end, or abort it")
 
 
@@ -62,7 +62,7 @@ def _check_other_requests(state: "StateMachine", request: Request, plan: dict[Ke
         if other.name in earlier_names:
             _check_earlier(state, other, request.at_ms, is_stale=is_stale)
         if outdates_itself or (not is_stale and reviews.is_stale(other, beside=request)):
-            id = state[ChangeLog].find_id(other.name)
+            id = state[ChangeStore].find_id(other.name)
             remedy = "withdraw it, and schedule the changes in the order of their times"
             raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
         if not is_stale:
@@ -81,7 +81,7 @@ def _list_competing(reviews: Reviews, request: Request, keys: set[Key]) -> Itera
 
 def _check_earlier(state: "StateMachine", earlier: Request, at_ms: int, *, is_stale: bool) -> None:
     """Refuse to build on a request that will not have taken effect at this time."""
-    id = state[ChangeLog].find_id(earlier.name)
+    id = state[ChangeStore].find_id(earlier.name)
     if is_stale:
         raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
     if _find_end_ms(state[Reviews], earlier) >= at_ms:
@@ -92,7 +92,7 @@ def _check_releases(state: "StateMachine", other: Request, request: Request) -> 
     """Refuse a request that collides with another in a gray release. The plan has no releases, so it misses that."""
     if state[VersionState].used < BASES_VERSION:
         return
-    id = state[ChangeLog].find_id(other.name)
+    id = state[ChangeStore].find_id(other.name)
     first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
     if key := _find_plain_release(first, second, state[Reviews].find_plan(second, beside=request)):
         why = f"a gray release of {key[2]} would be plain, although the configuration is a template by then"
@@ -109,7 +109,7 @@ def _check_references(state: "StateMachine", request: Request, plan: dict[Key, P
     for template, value in _find_broken_references(list(edits.values())):
         planned_keys = [each.key for each in (template, value) if each.key not in own]
         if len(planned_keys) == 1:  # otherwise this request has both parts, or neither
-            id = state[ChangeLog].find_id(plan[planned_keys[0]].name)
+            id = state[ChangeStore].find_id(plan[planned_keys[0]].name)
             why = f"{template.key[2]} would then refer to the missing value {value.reference}"
             raise CommandRefused(f"{id} comes before this change, and {why}: withdraw {id} first")
 

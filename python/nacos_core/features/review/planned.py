@@ -13,7 +13,7 @@ from msgspec.structs import asdict, replace
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step
@@ -76,18 +76,18 @@ def list_awaited_changes(edit: Edit) -> list[int]:
     return [number for number in map(_read_placeholder, revisions) if number is not None]
 
 
-def settle(log: ChangeLog, edit: Edit) -> Edit:
+def settle(store: ChangeStore, edit: Edit) -> Edit:
     """Return a stored edit with real revisions in place of the placeholders whose changes are applied by now."""
-    used_values = tuple(UsedValue(name, _settle_revision(log, revision)) for name, revision in edit.used_values)
+    used_values = tuple(UsedValue(name, _settle_revision(store, revision)) for name, revision in edit.used_values)
     before = edit.before
     if edit.is_of_value and before is not None:
-        before = with_revision(before, _settle_revision(log, read_revision(before)))
+        before = with_revision(before, _settle_revision(store, read_revision(before)))
     return replace(edit, before=before, used_values=used_values)
 
 
-def _settle_revision(log: ChangeLog, stored: int) -> int:
+def _settle_revision(store: ChangeStore, stored: int) -> int:
     change_number = _read_placeholder(stored)
-    record = None if change_number is None else log.find(f"change-{change_number}")
+    record = None if change_number is None else store.find(f"change-{change_number}")
     if record is None or not record.apply_number:
         return stored
     return record.apply_number  # the revision of a value is the number of the apply that has set it
@@ -116,7 +116,7 @@ def collect(state: "StateMachine", changes: Iterable[OpenEdits], keys: set[Key])
     found: dict[Key, Planned] = {}
     has_values = any(not group for _, group, _ in keys)  # any configuration may begin or cease to use them
     for name, edits in changes:
-        record = state[ChangeLog].find(name)
+        record = state[ChangeStore].find(name)
         for each in edits:
             is_formal = each.action not in ("value.fill", "ai.change", "gray.publish", "gray.remove")
             if is_formal and (has_values or each.key in keys):

@@ -93,7 +93,7 @@ class ResourceChange:
             fields["revision"] = str(self._before.revision)
         return Version(msgspec.msgpack.encode(files), fields)
 
-    def _pair_versions(self) -> Iterator[tuple[ai.Version | None, ai.Version]]:
+    def _pair_versions(self) -> Iterator[tuple[ai.ResourceVersion | None, ai.ResourceVersion]]:
         """Yield each version that clients would get, after the one that they get now under its name or label."""
         before, after = self._before, self._after
         if after is None or not after.is_enabled:
@@ -107,8 +107,8 @@ class ResourceChange:
                 yield from self._pair(served.get(name), new, is_served=new.name in served)
 
     def _pair(
-        self, old: ai.Version | None, new: ai.Version, *, is_served: bool
-    ) -> Iterator[tuple[ai.Version | None, ai.Version]]:
+        self, old: ai.ResourceVersion | None, new: ai.ResourceVersion, *, is_served: bool
+    ) -> Iterator[tuple[ai.ResourceVersion | None, ai.ResourceVersion]]:
         """Yield the sides to compare, unless the edits of configurations show them.
 
         Args:
@@ -121,11 +121,11 @@ class ResourceChange:
         elif not is_served:  # the old files are not here, so the new ones are shown whole
             yield None, new
 
-    def _is_in_configurations(self, version: ai.Version) -> bool:
+    def _is_in_configurations(self, version: ai.ResourceVersion) -> bool:
         """Return whether this is a version of a public MCP server. The edits of its configurations show its files."""
         return not self._read_files(version)
 
-    def _read_files(self, version: ai.Version) -> Files:
+    def _read_files(self, version: ai.ResourceVersion) -> Files:
         return self._resources.files(self._key, version.name) if version.files is None else version.files
 
     def _read_served(self, resource: ai.Resource | None) -> object:
@@ -187,7 +187,7 @@ def _find_plain_server(command: "ChangeResource") -> ai.Resource | None:
     return ai.Resource(command.namespace, command.kind, command.name, labels=labels, versions=versions)
 
 
-def _list_fields(resource: ai.Resource, versions: tuple[ai.Version, ...]) -> dict[str, str]:
+def _list_fields(resource: ai.Resource, versions: tuple[ai.ResourceVersion, ...]) -> dict[str, str]:
     """Return the settings of a resource, and the status of some of its versions. No value is empty."""
     fields = {
         "name": resource.name,

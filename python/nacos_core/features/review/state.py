@@ -9,7 +9,7 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import CONFIGURATION
 from nacos_core.features.namespaces.commands import RemoveNamespace
@@ -190,7 +190,7 @@ class Reviews:
 
     def show_id(self, id: int) -> str:
         """Return the name of a request in a refusal. Members store refusals, so they must agree on the text."""
-        record = self._state[ChangeLog].find(f"request-{id}")
+        record = self._state[ChangeStore].find(f"request-{id}")
         return record.id if record and self._state[VersionState].used >= BASES_VERSION else f"request {id}"
 
     def closed(self) -> list[Request]:
@@ -259,7 +259,7 @@ class Reviews:
             edits = planned.project(self._state, commands, {} if is_due else self.find_plan(request, beside))
         except CommandRefused:
             return True
-        stored = [planned.settle(self._state[ChangeLog], each) for each in request.edits]
+        stored = [planned.settle(self._state[ChangeStore], each) for each in request.edits]
         if request.at_ms and self._state[VersionState].used >= planned.PLANNED_VERSION:
             for each in (stored, edits):  # a projection has the templates of a value in another order
                 each.sort(key=lambda it: (it.key, it.release))
@@ -268,7 +268,7 @@ class Reviews:
     def explain_stale(self, request: Request, base: str = "its base") -> str:
         """Return what has changed for a stale request: one of its values, or else ``base``."""
         values = self._state[Values]
-        used = (each for edit in request.edits for each in planned.settle(self._state[ChangeLog], edit).used_values)
+        used = (each for edit in request.edits for each in planned.settle(self._state[ChangeStore], edit).used_values)
         changed = next((name for name, revision in used if revision != values.find_revision(name)), None)
         return f"{base} has changed" + ("" if changed is None else f" (it uses the value {changed})")
 
@@ -353,18 +353,18 @@ class Reviews:
 
     def _record(self, request: Request) -> None:
         """Give the change of a request its state. A rollout that the approval has started has set its own."""
-        log = self._state[ChangeLog]
-        if log.is_numbering:
-            log.join(request.name)
-            log.describe("request", request.author, request.message)
-            log.note(time_ms=request.changed_ms, message=request.message, reviewer=request.reviewer)
-            if not log.has_joined("rollout"):
-                log.note(state="done" if request.stage == "applied" else request.stage, reason=request.comment)
+        store = self._state[ChangeStore]
+        if store.is_numbering:
+            store.join(request.name)
+            store.describe("request", request.author, request.message)
+            store.note(time_ms=request.changed_ms, message=request.message, reviewer=request.reviewer)
+            if not store.has_joined("rollout"):
+                store.note(state="done" if request.stage == "applied" else request.stage, reason=request.comment)
 
     def delete(self, id: int) -> None:
         """Delete a request. Its change stays listed only if it was applied."""
         if (request := self._requests.pop(id)).stage != "applied":
-            self._state[ChangeLog].forget(request.name)
+            self._state[ChangeStore].forget(request.name)
         self._note_change()
 
     def shift_time(self, by_ms: int, now_ms: int) -> None:
@@ -387,7 +387,7 @@ class Reviews:
                 stage, comment = "open", "; ".join(filter(None, (_HELD, comment)))
             if stage == "open":
                 comment = comment or _DOUBTED
-                state[ChangeLog].restate(request.name, stage, comment)
+                state[ChangeStore].restate(request.name, stage, comment)
             revision = skip_to_era(request.revision, era)
             self._requests[request.id] = msgspec.structs.replace(
                 request, stage=stage, comment=comment, revision=revision

@@ -8,8 +8,8 @@ from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.gray_terms import Terms
 from nacos_core.domain.config.rules import check_key, read_message
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_log.reasons import StoredReason
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.reasons import StoredReason
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import gray
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
@@ -69,7 +69,7 @@ def _describe_check(call: Call, rollout: Rollout, evidence: Evidence, kind: Kind
 
 def _find_keys(call: Call, rollout: Rollout) -> list[Key]:
     """Return all configurations of a rollout, also after its end."""
-    record = call.context.state[ChangeLog].find(rollout.name)
+    record = call.context.state[ChangeStore].find(rollout.name)
     return [rollout.key, *(each.key for each in record.configs), *record.filled] if record else [rollout.key]
 
 
@@ -112,7 +112,7 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     is_halted = not rollout.ended_ms and call.context.cluster.is_paused_copy
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     namespace, group, data_id = rollout.key
-    record = call.context.state[ChangeLog].find(rollout.name)
+    record = call.context.state[ChangeStore].find(rollout.name)
     reason = _show_reason(call, rollout, rollout.explain_halt() if is_halted else rollout.reason)
     return RolloutStatus(
         id=rollout.id,

@@ -4,7 +4,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from nacos_core.features.change_log.reasons import NO_REASON, Reason
+from nacos_core.features.change_store.reasons import NO_REASON, Reason
 from nacos_core.features.rollouts.reasons import say
 from nacos_core.results.rollouts import Kind, State
 

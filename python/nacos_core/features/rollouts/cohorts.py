@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.common.printable import to_line
-from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.change_store.reasons import Reason
 from nacos_core.features.rollouts.reasons import say
 
 COHORTS_VERSION: Final = 5

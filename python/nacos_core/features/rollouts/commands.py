@@ -9,9 +9,9 @@ from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.reasons import REASON_CODES_VERSION, Reason, StoredReason, to_stored
-from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.reasons import REASON_CODES_VERSION, Reason, StoredReason, to_stored
+from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import CONFIGURATION
 from nacos_core.features.config.gray_commands import PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release, is_step
@@ -186,7 +186,7 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
         plan = self.steps, self.pause_seconds, self.tolerance_percent
         _store(state, Rollout(id, replace(first, content=b""), *plan, now_ms, md5(first.content), "", ""))
         items = {each.command.key: ConfigItem(each.command.key, each.operation, 0, "") for each in changes.changes}
-        changes.note_items(state[ChangeLog], items.values(), (each for each in staged.keys if each not in items))
+        changes.note_items(state[ChangeStore], items.values(), (each for each in staged.keys if each not in items))
         return id
 
     def describe(self) -> tuple[str, str]:
@@ -195,7 +195,7 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
 
 def _check_free(state: "StateMachine", key: Key) -> None:
     if (active := state[Rollouts].find_active(key)) is not None:
-        name = record.id if (record := state[ChangeLog].find(active.name)) else active.id
+        name = record.id if (record := state[ChangeStore].find(active.name)) else active.id
         raise CommandRefused(f"rollout {name} of {key[2]} has not ended: wait for it, or abort it")
     if len(state[Rollouts].active) >= ROLLOUTS_COUNT_MAX:
         raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
@@ -214,21 +214,21 @@ def _describe_checks(checks: Checks, plan: str) -> str:
 def _store(state: "StateMachine", rollout: Rollout) -> None:
     """Store a rollout, and give its change its state."""
     state[Rollouts].put(rollout)
-    log, by = state[ChangeLog], rollout.release
-    if not log.is_numbering:
+    store, by = state[ChangeStore], rollout.release
+    if not store.is_numbering:
         return
-    log.join(rollout.name)
-    log.note(state=rollout.state, reason=rollout.reason if rollout.ended_ms else "")
+    store.join(rollout.name)
+    store.note(state=rollout.state, reason=rollout.reason if rollout.ended_ms else "")
     if rollout.ended_ms:
-        log.note(time_ms=rollout.ended_ms)
-    if log.find(rollout.name) is None:
+        store.note(time_ms=rollout.ended_ms)
+    if store.find(rollout.name) is None:
         operation = "U" if rollout.formal_digest else "I"
         event_id = state.hub.configs.last_event_id
         if rollout.revision:  # it has started before the upgrade was finished
-            log.adopt(ids := _find_release_events(state, rollout))
+            store.adopt(ids := _find_release_events(state, rollout))
             event_id = min(ids, default=0)
-        log.describe("rollout", by.source_user, by.message)
-        log.note(configs=(ConfigItem(rollout.key, operation, event_id, ""),))
+        store.describe("rollout", by.source_user, by.message)
+        store.note(configs=(ConfigItem(rollout.key, operation, event_id, ""),))
 
 
 def _find_release_events(state: "StateMachine", rollout: Rollout) -> list[int]:
@@ -306,7 +306,7 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
             shows_id = state[VersionState].used >= _CHANGE_IDS_VERSION
-            name = state[ChangeLog].find_id(rollout.name) if shows_id else f"rollout {rollout.id}"
+            name = state[ChangeStore].find_id(rollout.name) if shows_id else f"rollout {rollout.id}"
             raise CommandRefused(f"{name} is running: it is neither paused nor waiting for a person")
         return replace(rollout, phase="running", reason="", is_cleared=rollout.phase == "waiting")
 
@@ -430,7 +430,7 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.ending == "finished":
             by, staged = rollout.release, state[Rollouts].staged.get(rollout.id)
-            promotion = (
+            publication = (
                 staged.apply
                 if staged
                 else PromoteGray(
@@ -442,7 +442,7 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
                     message=by.message,
                 )
             )
-            if isinstance(outcome := state.apply_command(promotion, index, now_ms), NotApplied):
+            if isinstance(outcome := state.apply_command(publication, index, now_ms), NotApplied):
                 return _hold(rollout, with_cause(say("end-refused"), verbatim(outcome.text)))
         return _end(state, index, now_ms, rollout, self.ending, self.reason)
 
@@ -536,14 +536,14 @@ def _has_evidence(state: "StateMachine") -> bool:
 
 def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Rollout, predicate: str) -> None:
     """Queue one event for each namespace of a rollout, because a target may take only some namespaces."""
-    rollouts, log = state[Rollouts], state[ChangeLog]
+    rollouts, store = state[Rollouts], state[ChangeStore]
     common: dict[str, str | int] = {"state": rollout.phase, "reason": str(rollout.reason)}
     if has_evidence := _has_evidence(state):
         evidence, seconds = rollouts.summarize(rollout, now_ms), rollouts.count_watched_seconds(rollout, now_ms)
         common |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}
-    if log.is_numbering:
-        log.join(rollout.name)
-        common["changeId"] = log.identify()
+    if store.is_numbering:
+        store.join(rollout.name)
+        common["changeId"] = store.identify()
     keys = rollouts.find_keys(rollout)
     for namespace in dict.fromkeys(each[0] for each in keys):
         (_, group, data_id), *others = (each for each in keys if each[0] == namespace)

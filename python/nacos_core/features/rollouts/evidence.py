@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.domain.rollouts.checks import NAMES, Checks
-from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.features.rollouts.checks import name_check
 from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.survey import Address

@@ -8,7 +8,7 @@ from typing import Final, Literal, TypeAlias, get_args
 import msgspec
 
 from nacos_core.common.printable import to_line
-from nacos_core.features.change_log.reasons import NO_REASON, Reason
+from nacos_core.features.change_store.reasons import NO_REASON, Reason
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim, with_examples
 from nacos_core.features.rollouts.state import Rollout, Tally

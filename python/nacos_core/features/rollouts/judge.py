@@ -7,7 +7,7 @@ from typing import Final, TypedDict
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.reasons import NO_REASON, Reason
+from nacos_core.features.change_store.reasons import NO_REASON, Reason
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.rollouts.cohorts import Cohort, add_names, narrow
 from nacos_core.features.rollouts.commands import AnyDecision, BeginRound, EndRollout, NoteRollout

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core.features.change_log.reasons import NO_REASON, Phrase, Reason
+from nacos_core.features.change_store.reasons import NO_REASON, Phrase, Reason
 
 VERBATIM: Final = "text"
 """The code of words that no language changes, such as addresses, or that come from elsewhere, such as a refusal."""

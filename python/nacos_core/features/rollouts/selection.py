@@ -6,7 +6,7 @@ from math import ceil
 
 import msgspec
 
-from nacos_core.features.change_log.reasons import NO_REASON, Reason
+from nacos_core.features.change_store.reasons import NO_REASON, Reason
 from nacos_core.features.rollouts.cohorts import Cohort, drop_covered, narrow
 from nacos_core.features.rollouts.reasons import say, with_cause
 from nacos_core.features.rollouts.survey import POSITIONS_COUNT, Address, Share, Survey

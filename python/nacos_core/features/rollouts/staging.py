@@ -12,7 +12,7 @@ from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.change_store.reasons import Reason
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange, revision_of
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate

@@ -7,8 +7,8 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_log.reasons import Reason, StoredReason, to_stored
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.reasons import Reason, StoredReason, to_stored
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.cohorts import Cohort
@@ -187,7 +187,7 @@ class Rollouts:
         """Return the id of a new rollout."""
         if state[VersionState].used < ERA_IDS_VERSION:
             return self.last_id + 1
-        return max(self.last_id, state[ChangeLog].last_number("rollout")) + 1
+        return max(self.last_id, state[ChangeStore].last_number("rollout")) + 1
 
     def list_held(self) -> list[Rollout]:
         """Return the rollouts that a forced promotion has paused."""
@@ -250,7 +250,7 @@ class Rollouts:
         for each in list(self.active.values()):
             if each.phase == "running":
                 paused = msgspec.structs.replace(each, phase="paused", reason=reason, is_cleared=False)
-                state[ChangeLog].restate(each.name, "paused")
+                state[ChangeStore].restate(each.name, "paused")
                 self.put(paused)
         for key, each in self.active.items():  # this refuses late decisions of the former primary
             self.active[key] = msgspec.structs.replace(each, revision=skip_to_era(each.revision, era))

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.domain.rollouts.checks import Checks
-from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.change_store.reasons import Reason
 from nacos_core.features.rollouts.checks import Reading, name_check
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.evidence import Verdict

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from nacos_core.features.sites.api import promotions
-from nacos_core.features.sites.tasks.promotions import Promotions
+from nacos_core.features.sites.tasks.promotions import SitePromotions
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample
@@ -12,7 +12,7 @@ from nacos_core.server.metrics import Family, Sample
 
 def _open(host: Host) -> None:
     if host.cluster is not None:
-        host.keep(Promotions(host.raft, host.cluster))
+        host.keep(SitePromotions(host.raft, host.cluster))
 
 
 def _measure(context: Context) -> Iterator[Family]:

@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.system.troubles import Trouble
@@ -15,22 +15,22 @@ _NAMED_COUNT_MAX: Final = 10
 
 def list_open_work(state: "StateMachine") -> list[str]:
     """Describe the changes that wait for a person after a forced promotion."""
-    log, found = state[ChangeLog], []
+    store, found = state[ChangeStore], []
     for request in state[Reviews]:
         if request.stage in ("open", "scheduled"):
             kind = "scheduled change" if request.stage == "scheduled" or request.is_held else "open request"
             first, *others = ("/".join(filter(None, each.key)) for each in request.edits)
             more = f" and {len(others)} more" if others else ""
-            found.append(f"{log.find_id(request.name)}: {kind} of {first}{more}")
-    found += (f"{log.find_id(each.name)}: rollout of {'/'.join(key)}" for key, each in state[Rollouts].active.items())
+            found.append(f"{store.find_id(request.name)}: {kind} of {first}{more}")
+    found += (f"{store.find_id(each.name)}: rollout of {'/'.join(key)}" for key, each in state[Rollouts].active.items())
     return found
 
 
 def report_held(state: "StateMachine") -> list[Trouble]:
     """Return the trouble of the work that a forced promotion holds. It names only ids, because anyone can read it."""
-    log = state[ChangeLog]
-    held = [f"scheduled {log.find_id(each.name)}" for each in state[Reviews].list_held()]
-    held += (f"rollout {log.find_id(each.name)}" for each in state[Rollouts].list_held())
+    store = state[ChangeStore]
+    held = [f"scheduled {store.find_id(each.name)}" for each in state[Reviews].list_held()]
+    held += (f"rollout {store.find_id(each.name)}" for each in state[Rollouts].list_held())
     if not held:
         return []
     more = f" and {len(held) - _NAMED_COUNT_MAX} more" if len(held) > _NAMED_COUNT_MAX else ""

@@ -8,9 +8,9 @@ import msgspec
 
 from nacos_core.domain.values.rules import check_name, check_size
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.change_log.records import ValueItem
-from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.values.state import Value, Values, Version, reference_of
+from nacos_core.features.change_store.records import ValueItem
+from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.values.state import Value, ValueRevision, Values, reference_of
 
 VALUES_COUNT_MAX: Final = 10_000
 """Values of all namespaces."""
@@ -59,13 +59,13 @@ class ValueChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
     ) -> Value:
         """Return the value after this change."""
         old = values.remembered(self.reference)
-        version = Version(revision, self.text, self.shared_with, now_ms, user, message)
+        version = ValueRevision(revision, self.text, self.shared_with, now_ms, user, message)
         # A plain value can take the name of a removed secret, whose texts must not appear in its history.
         earlier = () if old is None or (old.is_secret and not self.is_secret) else old.versions
         return Value(self.namespace, self.name, self.is_secret, (version, *earlier[: values.versions_count_max - 1]))
 
 
-def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: int) -> ValueChange:
+def build_reversal(values: Values, store: ChangeStore, item: ValueItem, revision: int) -> ValueChange:
     """Return the change that takes back the one with this revision. It is outdated unless the value is as then.
 
     Raises:
@@ -74,7 +74,7 @@ def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: in
     reference = reference_of(item.namespace, item.name)
     value = values.remembered(reference)
     is_secret, base = value is not None and value.is_secret, 0 if item.operation == "D" else revision
-    if base and value is not None and not value.is_removed and _is_back_at(value, revision, log):
+    if base and value is not None and not value.is_removed and _is_back_at(value, revision, store):
         base = value.current.revision
     if not item.base:  # it did not exist before: the change has added it, or found nothing to remove
         return ValueChange(item.namespace, item.name, None, is_secret, (), base)
@@ -84,13 +84,13 @@ def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: in
     return ValueChange(item.namespace, item.name, old.text, holder.is_secret, old.shared_with, base)
 
 
-def _is_back_at(value: Value, revision: int, log: ChangeLog) -> bool:
+def _is_back_at(value: Value, revision: int, store: ChangeStore) -> bool:
     """Return whether a value is as at a revision. For a secret only undos count: its text would confirm a guess."""
     now, then = value.current, value.find_version(revision)
     if not value.is_secret and then is not None:
         return (now.text, now.shared_with) == (then.text, then.shared_with)
     at = now.revision
-    while at > revision and (undo := log.find(f"apply-{at}")) and (undone := log.find(undo.undoes)):
+    while at > revision and (undo := store.find(f"apply-{at}")) and (undone := store.find(undo.undoes)):
         at = next((it.base for it in undone.values if (it.namespace, it.name) == (value.namespace, value.name)), 0)
     return at == revision
 

@@ -30,7 +30,7 @@ def reference_of(namespace: str, name: str) -> str:
     return f"{namespace}/{name}"
 
 
-class Version(msgspec.Struct, frozen=True, array_like=True):
+class ValueRevision(msgspec.Struct, frozen=True, array_like=True):
     """A value after one change."""
 
     revision: int
@@ -44,7 +44,7 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
     message: str
 
     def __repr__(self) -> str:
-        return f"Version({self.revision})"  # the text may be a secret
+        return f"ValueRevision({self.revision})"  # the text may be a secret
 
 
 class Value(msgspec.Struct, frozen=True, array_like=True):
@@ -54,7 +54,7 @@ class Value(msgspec.Struct, frozen=True, array_like=True):
     name: str
     is_secret: bool
     """It covers all versions."""
-    versions: tuple[Version, ...]
+    versions: tuple[ValueRevision, ...]
 
     @property
     def reference(self) -> str:
@@ -62,7 +62,7 @@ class Value(msgspec.Struct, frozen=True, array_like=True):
         return reference_of(self.namespace, self.name)
 
     @property
-    def current(self) -> Version:
+    def current(self) -> ValueRevision:
         """The newest version."""
         return self.versions[0]
 
@@ -75,7 +75,7 @@ class Value(msgspec.Struct, frozen=True, array_like=True):
         """Return whether the templates of a namespace may refer to it."""
         return not self.is_removed and (namespace == self.namespace or namespace in self.current.shared_with)
 
-    def find_version(self, revision: int) -> Version | None:
+    def find_version(self, revision: int) -> ValueRevision | None:
         """Return the version with a revision, if it is kept."""
         return next((each for each in self.versions if each.revision == revision), None)
 
@@ -184,7 +184,7 @@ class Values:
             versions = secret.versions + (earlier.versions if earlier else ())
             self._former[secret.reference] = msgspec.structs.replace(secret, versions=versions[:VERSIONS_COUNT_MAX])
 
-    def forget(self, reference: str, revision: int) -> Version | None:
+    def forget(self, reference: str, revision: int) -> ValueRevision | None:
         """Delete an old version, or a value with the revision of its removal. Return the change that needed it."""
         if reference in self._former and self._former[reference].current.revision == revision:
             self._secret_texts = {}

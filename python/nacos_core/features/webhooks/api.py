@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
 from nacos_core.features.webhooks.answers import NotDelivered
@@ -29,10 +29,10 @@ _PATH: Final = "/nacos/v3/admin/core/webhook"
 def list_webhooks(call: Call) -> list[ListedWebhook]:
     """Return the webhooks and the state of their deliveries."""
     webhooks, last_change_id = call.context.state[Webhooks], call.context.hub.configs.last_event_id
-    log, listed = call.context.state[ChangeLog], []
+    store, listed = call.context.state[ChangeStore], []
     for name, target in sorted(webhooks.targets.items()):
         progress = webhooks.progress[name]
-        changes_count = last_change_id - progress.change_id - log.count_reserved(progress.change_id)
+        changes_count = last_change_id - progress.change_id - store.count_reserved(progress.change_id)
         counts = (webhooks.last_number - progress.event_number, changes_count if target.takes("config.changed") else 0)
         listed.append(
             ListedWebhook(

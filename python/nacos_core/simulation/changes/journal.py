@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.machine import Process
 
@@ -45,7 +45,7 @@ class Journal:
         configs, known_count = process.node.hub.configs, len(self.changes)
         first_id, self._last_id = self._last_id + 1, max(self._last_id, configs.last_event_id)
         for id in range(first_id, self._last_id + 1):
-            if process.node.state_machine[ChangeLog].is_reserved(id):
+            if process.node.state_machine[ChangeStore].is_reserved(id):
                 continue
             event = configs.history_event(id)
             assert event is not None, "the first member has recorded it in its last step"

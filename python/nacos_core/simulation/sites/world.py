@@ -9,7 +9,7 @@ import trio
 
 from nacos_core.consensus.raft.eras import era_of
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS, SURVEY_SECONDS, Promotions
+from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS, SURVEY_SECONDS, SitePromotions
 from nacos_core.simulation.cuts import Link, both_ways
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.links import LinkProfile
@@ -268,7 +268,7 @@ class SitesSimulation(Runner):
     async def _promote(self, site: str, process: Process, *, is_forced: bool) -> str:
         """Promote a site like the command. Return why it failed; empty if it succeeded."""
         self._day.note(f"{'forces' if is_forced else 'plans'} the promotion of {site} at {process.node_id}")
-        promotions = process.node._context.own(Promotions)
+        promotions = process.node._context.own(SitePromotions)
         current_process.set(process)
         try:
             if promotions.check(site) and is_forced:

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from nacos_core.features.change_log import state as change_log
+from nacos_core.features.change_store import state as change_store
 from nacos_core.features.memory import feature, past, rules
 from nacos_core.features.memory.rules import Room
 from nacos_core.replication.commands import Growth
@@ -118,7 +118,7 @@ def test_chatter_is_bounded_although_there_is_room(server, team, monkeypatch):
 
 
 def test_records_and_old_values_go_by_age_and_not_by_number(server, admin, monkeypatch):
-    for module in (change_log, past):
+    for module in (change_store, past):
         monkeypatch.setattr(module, "RECORDS_COUNT_MAX", 5)
     monkeypatch.setattr(past, "REMOVED_KEPT_COUNT", 0)
     for number in range(15):

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from nacos_core.features.change_log import state as change_log
+from nacos_core.features.change_store import state as change_store
 from nacos_core.features.changes.api import changes as endpoints
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.server.writes import Writes
@@ -183,7 +183,7 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
 
 @pytest.mark.usefixtures("old_hashes")
 def test_events_are_single_changes_once_their_record_is_gone(admin, server, monkeypatch):
-    monkeypatch.setattr(change_log, "RECORDS_COUNT_MAX", 1)
+    monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 1)
     old = done(apply_contents(admin, THREE, changeMessage="old"))["changeId"]
     done(apply_contents(admin, {"p": "1"}, changeMessage="new"))
     assert [(each["kind"], each["itemsCount"]) for each in list_changes(admin)[1:4]] == [("config", 1)] * 3

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from features.review.wire.test_review import OLD, OPEN, in_node
-from nacos_core.features.change_log import state as change_log
+from nacos_core.features.change_store import state as change_store
 from nacos_core.features.config import change_sets
 from nacos_core.features.naming import instance_log
 from nacos_core.features.webhooks.state import Webhooks
@@ -240,7 +240,7 @@ def test_removal_of_an_ephemeral_instance_is_only_listed(admin):
 
 @pytest.mark.usefixtures("old_hashes")
 def test_records_of_instances_are_limited(admin, monkeypatch):
-    monkeypatch.setattr(change_log, "RECORDS_COUNT_MAX", 2)
+    monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 2)
     monkeypatch.setattr(instance_log, "EDITS_COUNT_MAX", 1)
     for port in (80, 81):
         done(admin.ask("POST", INSTANCE, **ADDRESS | {"port": port}))

@@ -14,7 +14,7 @@ from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CasMismatch, Denied, NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor, Kind
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.server.access_notes import note_need
 from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may
@@ -106,7 +106,7 @@ class Target:
         """Build the error for a resource that is absent."""
         return self.kind.refuse_absent(self.namespace, self.name)
 
-    def files(self, resource: Resource, version: Version) -> Files:
+    def files(self, resource: Resource, version: ResourceVersion) -> Files:
         """Return the files of a version."""
         return self.kind.read_files(self.context.state, resource, version)
 

@@ -9,7 +9,7 @@ from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import REQUIRED_VERSION, VERSION, both, named, read_json, read_tags
 from nacos_core.features.ai.kind import Actor, Kind
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, POST, PUT, Endpoint, Route, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
@@ -17,7 +17,7 @@ from nacos_core.server.response_styles import MissingParameter
 
 
 def declare_lifecycle(
-    kind: Kind, path: str, parameter: str, show: Callable[[Resource, Version], object] | None = None
+    kind: Kind, path: str, parameter: str, show: Callable[[Resource, ResourceVersion], object] | None = None
 ) -> list[Endpoint]:
     """Return the endpoints that change the status, labels, tags and scope of a kind, and delete it or its draft.
 

@@ -31,7 +31,7 @@ from nacos_core.features.ai.api.parameters import (
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.package_cards import Card, write_files
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, Endpoint, endpoint
@@ -82,7 +82,9 @@ def _send(call: Call, files: Files, headers: Headers, key: object, build: Callab
     return call.start(work)
 
 
-def _send_archive(call: Call, target: Target, resource: Resource, version: Version, more: Headers) -> Reply | Deferred:
+def _send_archive(
+    call: Call, target: Target, resource: Resource, version: ResourceVersion, more: Headers
+) -> Reply | Deferred:
     files = target.files(resource, version)
     own = ("Content-Type", "application/zip"), ("Content-Disposition", f"attachment;filename={resource.name}.zip")
     pack = partial(archives.pack, files, f"{resource.name}/", version.modes)
@@ -90,7 +92,13 @@ def _send_archive(call: Call, target: Target, resource: Resource, version: Versi
 
 
 def _send_card(
-    call: Call, target: Target, resource: Resource, version: Version, more: Headers, *, with_contents: bool = True
+    call: Call,
+    target: Target,
+    resource: Resource,
+    version: ResourceVersion,
+    more: Headers,
+    *,
+    with_contents: bool = True,
 ) -> Reply | Deferred:
     kind, files = SKILL if resource.kind == SKILL.name else AGENT_SPEC, target.files(resource, version)
     card: dict[str, object] = {"namespaceId": resource.namespace, "name": resource.name}
@@ -139,7 +147,7 @@ def _show_front_matter(target: Target, resource: Resource) -> dict[str, object]:
     return {"frontMatter": {}, "frontMatterTruncated": True}
 
 
-def _show_version(target: Target, version: Version) -> dict[str, object]:
+def _show_version(target: Target, version: ResourceVersion) -> dict[str, object]:
     return {
         "version": version.name,
         "status": version.status,
@@ -246,7 +254,7 @@ def _declare(kind: PackageKind, path: str, prefix: str) -> list[Endpoint]:
         await call.context.background.for_each(pairs, complete)
         return page
 
-    def select(asked: One) -> tuple[Target, Resource, Version, Headers]:
+    def select(asked: One) -> tuple[Target, Resource, ResourceVersion, Headers]:
         found = asked.target.get()
         return asked.target, found, lifecycle.select(kind, found, asked.version), ()
 

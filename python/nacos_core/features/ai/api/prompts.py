@@ -26,7 +26,7 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT, TEMPLATE, VARIABLES, show_prompt, write_files
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
@@ -122,7 +122,7 @@ def _show_summary(prompt: Resource) -> _Shown:
     }
 
 
-def _show_version(prompt: Resource, version: Version) -> _Shown:
+def _show_version(prompt: Resource, version: ResourceVersion) -> _Shown:
     return {
         "promptKey": prompt.name,
         "version": version.name,

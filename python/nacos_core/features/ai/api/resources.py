@@ -29,7 +29,7 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.results.ai import AiContent, AiFile, AiResource, AiSummary, AiVersion, Status
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
@@ -122,7 +122,7 @@ def _summarize(target: Target, each: Resource) -> AiSummary:
     )
 
 
-def _show_version(each: Version) -> AiVersion:
+def _show_version(each: ResourceVersion) -> AiVersion:
     return AiVersion(
         version=each.name,
         status=each.status,

@@ -25,7 +25,7 @@ from nacos_core.features.ai.documents import read_fields
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, read_release, write_files
 from nacos_core.features.ai.servers import MCP, id_of
-from nacos_core.features.ai.state import Resource, Version
+from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.ai.view import add_nulls
 from nacos_core.server.authorization import Action, action_of
 from nacos_core.server.call import Call, Deferred
@@ -59,7 +59,7 @@ class Server(Target):
         self.name = release.name
         self.id = release.id if MCP.is_taken(self.context.state, self.namespace, release.id) else ""
 
-    def show(self, server: Resource, version: Version) -> dict[str, object]:
+    def show(self, server: Resource, version: ResourceVersion) -> dict[str, object]:
         """Return a version with its tools, resources and current endpoints."""
         return dict(servers.read_detail(self.context.state, server, version, self.actor.now_ms))
 
@@ -251,7 +251,7 @@ async def search_servers(call: Call, asked: SearchedServers) -> Deferred:
 # --- the lifecycle
 
 
-def _show_summary(server: Resource, version: Version) -> dict[str, object]:
+def _show_summary(server: Resource, version: ResourceVersion) -> dict[str, object]:
     return {
         "version": version.name,
         "status": version.status,

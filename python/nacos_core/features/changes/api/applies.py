@@ -4,8 +4,8 @@ from typing import Final
 
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, Denied
-from nacos_core.features.change_log.records import ConfigItem, Record
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import ConfigItem, Record
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.api.undoing import Undoing, read_index
 from nacos_core.features.changes.model import Item
@@ -55,7 +55,7 @@ async def undo_apply(call: Call, asked: Undo) -> ApplySummary:
             raise _deny(call, asked.id, "rw") from None
         if error.code in ("expired", "too-large"):  # this route answers them with the status 400
             raise ConfigRefused(str(error)) from None
-    record = context.state[ChangeLog].find(await undoing.make())
+    record = context.state[ChangeStore].find(await undoing.make())
     assert record is not None, "the newest record is kept"
     return (await _describe(call, record, {})).summary
 
@@ -68,7 +68,7 @@ async def undo_apply(call: Call, asked: Undo) -> ApplySummary:
 )
 async def get_apply(call: Call, asked: OneApply) -> ApplyDetails:
     """Return an apply with the changes of the configurations that the user may view."""
-    record = call.context.state[ChangeLog].find(f"apply-{asked.id}")
+    record = call.context.state[ChangeStore].find(f"apply-{asked.id}")
     found = record and await _describe(call, record, _find_undos(call))
     if found and (found.changes or found.values):
         return found
@@ -103,7 +103,7 @@ async def list_applies(call: Call, asked: FindApplies) -> list[ApplySummary]:
 
 def _list_applies(call: Call) -> list[Record]:
     """Return the records of applies, the oldest first."""
-    numbered = {each.apply_number: each for each in call.context.state[ChangeLog]}
+    numbered = {each.apply_number: each for each in call.context.state[ChangeStore]}
     return [numbered[each] for each in sorted(numbered) if each]
 
 

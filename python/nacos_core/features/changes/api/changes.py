@@ -14,7 +14,7 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Denied
-from nacos_core.features.change_log.reach import Reach
+from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
 from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index

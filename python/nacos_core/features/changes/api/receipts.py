@@ -6,7 +6,7 @@ import trio
 
 from nacos_core.common.names import RECEIPT_HEADER, Key
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.changes.api.rows import build_viewer
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.edits import ConfigEdit
@@ -42,7 +42,7 @@ def name_change(context: "Context", write: "Write") -> bool:
 
     def observe() -> None:
         nonlocal changes
-        if latest := context.state[ChangeLog].find_latest():
+        if latest := context.state[ChangeStore].find_latest():
             changes = dict([latest])
         elif isinstance(command, ConfigEdit | ApplyChanges):  # other commands have effects that are no changes
             changes = {}
@@ -77,7 +77,7 @@ async def warn_of_outdated(context: "Context", draft: "Draft") -> list[str]:
     warnings = []
     for request in timed:
         if written & list_used_keys(request.edits) and viewer.may_see(request) and reviews.is_stale(request):
-            id = context.state[ChangeLog].find_id(request.name)
+            id = context.state[ChangeStore].find_id(request.name)
             remedy = "it will not be applied unless you renew it, or schedule it again"
             if request.computed_keys or not all(isinstance(each, ConfigEdit) for each in reviews.decode(request)):
                 remedy = "it will not be applied, so withdraw it and repeat its operation"  # a renewal is refused

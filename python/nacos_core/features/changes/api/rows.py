@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews

@@ -4,8 +4,8 @@ from functools import partial
 
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
-from nacos_core.features.change_log.commands import PartOf
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.commands import PartOf
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.index import Index
 from nacos_core.features.changes.model import Change, Item
@@ -125,7 +125,7 @@ class Undoing:
                 self._call.note(*each)
             return f"{'apply' if plan is None else 'rollout'}-{result}"
         if isinstance(command, ConfigEdit):
-            is_recorded = context.state[ChangeLog].find(name) is not None
+            is_recorded = context.state[ChangeStore].find(name) is not None
             return name if is_recorded else f"event-{context.hub.configs.history(*command.key, 0, 1)[1][0].id}"
         return f"instance-{result}" if isinstance(command, RestoreInstances) else self._change.id
 

@@ -12,8 +12,8 @@ from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.namespaces import check_id
 from nacos_core.errors import CasMismatch, ConfigRefused, NacosCoreError
-from nacos_core.features.change_log.records import Record
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import Record
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.apply_summaries import describe_apply
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items
@@ -128,7 +128,7 @@ async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     wanted = await _read_set(call, asked, PlannedChangeSet)
     warnings: list[str] = []
     number = await _write(call, await _build_apply(call, asked, wanted), wanted.plan, warnings)
-    return StartedChange(call.context.state[ChangeLog].find_id(f"rollout-{number}"), number, warnings)
+    return StartedChange(call.context.state[ChangeStore].find_id(f"rollout-{number}"), number, warnings)
 
 
 async def _read_set(call: Call, asked: Apply, kind: type[AnySet]) -> AnySet:
@@ -231,7 +231,7 @@ async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:
 async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
     """Make an apply of ``prepare_apply``, or store it for review."""
     name = f"apply-{await _write(call, command, None)}"
-    record = call.context.state[ChangeLog].find(name)
+    record = call.context.state[ChangeStore].find(name)
     record = record or Record((name,), "apply", call.context.wall_clock(), command.source_user, command.message)
     summary = describe_apply(record, record.configs, record.values).summary
     summary.warnings = warn_of_namespaces(call.context.state, command)

@@ -11,7 +11,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.rules import check_key
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import VIEWED_KEY, ViewedConfig, may_read, show
@@ -202,5 +202,5 @@ def _describe(call: Call, event: "HistoryEvent") -> ConfigChange:
         new_md5="" if new is None else new.md5,
         exists=bool(call.context.hub.configs.md5(event.namespace, event.group, event.data_id)),
         message=event.message,
-        change_id=call.context.state[ChangeLog].find_id(f"event-{event.id}"),
+        change_id=call.context.state[ChangeStore].find_id(f"event-{event.id}"),
     )

@@ -5,8 +5,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.features.change_log.commands import PartOf
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.commands import PartOf
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.orphans import attribute, build_endings, has_removal
 
@@ -75,5 +75,5 @@ class OrphanRemover:
 
     def _add_to_receipt(self, request: "Request | None", name: str) -> None:
         if (draft := self._writes.receipts.find(request)) is not None:
-            record = self._context.state[ChangeLog].find(name)
+            record = self._context.state[ChangeStore].find(name)
             draft.changes[record.id if record else ""] = "done"

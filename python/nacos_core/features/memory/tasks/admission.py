@@ -16,7 +16,7 @@ import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NacosCoreError, Overloaded
-from nacos_core.features.change_log.reach import Reach
+from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.needs import Needs

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core._core import HttpRequest
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_log.commands import PartOf
+from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.bases import Base, check_rollouts, list_bases
 from nacos_core.features.review.merging import check_conditions

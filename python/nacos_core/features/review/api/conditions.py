@@ -7,7 +7,7 @@ from nacos_core import limits
 from nacos_core.common.names import KEEP_BASE_HEADER, Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import CasMismatch
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.state import PENDING, Reviews
@@ -61,6 +61,6 @@ class StrictConditions:
         """Return the refusal that names the last change of a formal version; None if the history has none."""
         for event in self._configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
             if event.gray is None:
-                id = self._state[ChangeLog].find_id(f"change-{event.id}")
+                id = self._state[ChangeStore].find_id(f"change-{event.id}")
                 return CasMismatch.after(id, key[2], is_removed=event.operation == "D")
         return None

@@ -16,7 +16,7 @@ from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Noth
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.edits import ConfigEdit
@@ -202,7 +202,7 @@ class ReviewGate:
         return changes
 
     def _build_answer(self, id: int, stage: str, warnings: list[str]) -> Submitted:
-        change_id = self._context.state[ChangeLog].find_id(f"request-{id}")
+        change_id = self._context.state[ChangeStore].find_id(f"request-{id}")
         # Scripts of earlier versions read the number of a request from the start of the text.
         if stage == "draft":
             news = f"request {id} is a draft; `nacos-core changes submit {change_id}` asks for its review"
@@ -233,13 +233,13 @@ class ReviewGate:
         if any(each.has_effect for each in edits):
             return
         plan = self._reviews.find_plan(msgspec.structs.replace(request, edits=edits))
-        if earlier := [state[ChangeLog].find_id(plan[each.key].name) for each in edits if each.key in plan]:
+        if earlier := [state[ChangeStore].find_id(plan[each.key].name) for each in edits if each.key in plan]:
             raise NothingChanges(f"{NOTHING_TO_REVIEW} after {earlier[0]}. If that is cancelled, repeat this write")
         raise NothingChanges(NOTHING_TO_REVIEW)
 
     def _list_planned(self, own_id: int) -> dict[Key, str]:
         """Return the configurations and values of the schedules and rollouts, each with the id of such a change."""
-        rollouts, find_id = self._context.state[Rollouts], self._context.state[ChangeLog].find_id
+        rollouts, find_id = self._context.state[Rollouts], self._context.state[ChangeStore].find_id
         names = {key: each.name for each in rollouts.active.values() for key in rollouts.find_keys(each)}
         others = (each for each in self._reviews if each.is_planned and each.id != own_id)
         names |= {edit.key: each.name for each in others for edit in each.edits if edit.action != "value.fill"}
@@ -249,7 +249,7 @@ class ReviewGate:
         if (saved := self._reviews.get(id)) is None or not saved.at_ms:
             return []
         keys, plan = list_used_keys(saved.edits), self._reviews.find_plan(saved)
-        earlier = dict.fromkeys(self._context.state[ChangeLog].find_id(plan[key].name) for key in plan if key in keys)
+        earlier = dict.fromkeys(self._context.state[ChangeStore].find_id(plan[key].name) for key in plan if key in keys)
         return [f"due at {timestamp(saved.at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")]
 
     def _warn_of_releases(self, id: int) -> list[str]:

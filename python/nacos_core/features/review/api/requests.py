@@ -9,7 +9,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_suspect
@@ -107,7 +107,9 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             known = values.secret_texts(each.key[0])
             changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
             reads = all(may(call.context, call.request, action, "config", each.key) for action in ("r", "w"))
-            changes[-1].used_values = show_values(values, settle(call.context.state[ChangeLog], each), own, reads=reads)
+            changes[-1].used_values = show_values(
+                values, settle(call.context.state[ChangeStore], each), own, reads=reads
+            )
         elif _viewer(call).may_view(each):
             changes.append(differences.show(each, reveals=True))
         else:
@@ -262,7 +264,7 @@ async def _find_latest(call: Call, id: int, *, needs_user: bool = True) -> tuple
 
 
 def _id_of(call: Call, request: Request) -> str:
-    return call.context.state[ChangeLog].find_id(request.name)
+    return call.context.state[ChangeStore].find_id(request.name)
 
 
 def _is_administrator(call: Call) -> bool:

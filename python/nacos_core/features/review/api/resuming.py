@@ -1,7 +1,7 @@
 """The endpoint that releases the work which waits after a restore or a forced promotion."""
 
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces, find_lost_reviewer
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.review.commands.decisions import REQUEST_LATE_MS_MAX, ApproveRequest
@@ -33,7 +33,7 @@ async def resume_copy(call: Call) -> str:
             else:
                 await context.writes.apply(ContinueRollout(each.key, each.id, call.request.user), call.request)
         except CommandRefused as error:
-            refusals.append(f"{state[ChangeLog].find_id(each.name)} stays held: {error}")
+            refusals.append(f"{state[ChangeStore].find_id(each.name)} stays held: {error}")
     if refusals:
         remedy = "Renew, approve, schedule or withdraw each with `nacos-core changes`. Nothing else is held"
         raise RequestError(409, CONFLICT, ". ".join((*refusals, remedy)))

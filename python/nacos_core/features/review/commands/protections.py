@@ -6,8 +6,8 @@ from msgspec.structs import replace
 
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.change_log.records import RECORDS_VERSION
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import RECORDS_VERSION
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.commands.shared import find_person
 from nacos_core.features.review.edits import ReviewCommand
 from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reviews
@@ -167,8 +167,8 @@ class Override(Permit, frozen=True, tag="review.override"):
         outcome = super().apply(state, index, now_ms)
         if isinstance(outcome, NotApplied):
             return outcome
-        if blocking and state[ChangeLog].is_numbering:
-            state[ChangeLog].note(is_override=True)
+        if blocking and state[ChangeStore].is_numbering:
+            state[ChangeStore].note(is_override=True)
         for each in blocking:
             text = f"{self.user} changed namespace {each.namespace} without a review: {self.reason}"
             details: dict[str, str | int] = {"state": "overridden", "author": self.user, "message": self.reason}

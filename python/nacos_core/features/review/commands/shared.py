@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.gray_commands import WithGray
@@ -81,8 +81,8 @@ def publish_request(state: "StateMachine", request: Request, type: EventType, ne
         "reviewer": request.reviewer,
         "message": request.message,
     }
-    if state[ChangeLog].is_numbering:
-        details["changeId"] = state[ChangeLog].identify()
+    if state[ChangeStore].is_numbering:
+        details["changeId"] = state[ChangeStore].identify()
     for namespace in request.namespaces:
         author = request.author and f" of {request.author}"
         text = f"Request {request.id}{author} for namespace {namespace} {news}: {request.message}"

@@ -8,7 +8,7 @@ import trio
 
 from nacos_core.consensus.membership.topics import KEY_TYPE, JsonAnswer, JsonQuestion, Topic
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
@@ -143,7 +143,7 @@ class RolloutDriver:
     def _record(self, action: str, rollout: Rollout) -> None:
         """Write a step, a wait or an end to the log of the node and to the audit log."""
         context = self._context
-        record = context.state[ChangeLog].find(rollout.name)
+        record = context.state[ChangeStore].find(rollout.name)
         text = f"rollout {rollout.id}{f' ({record.id})' if record else ''}, step {rollout.step} of {len(rollout.steps)}"
         text += f" ({rollout.reason})" if rollout.reason else ""
         if action != "step":

@@ -8,7 +8,7 @@ import trio
 
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.change_store.reasons import Reason
 from nacos_core.features.rollouts.checks import Reading, read_query, read_status
 from nacos_core.features.rollouts.reasons import say, verbatim, with_cause
 from nacos_core.features.rollouts.verdicts import Readings, Sample

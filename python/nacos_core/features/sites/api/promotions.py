@@ -4,7 +4,7 @@ from typing import Final
 
 from nacos_core.errors import MembershipRefused, OutcomeUnknown
 from nacos_core.features.sites.held_work import list_open_work
-from nacos_core.features.sites.tasks.promotions import Promotions, Successor
+from nacos_core.features.sites.tasks.promotions import SitePromotions, Successor
 from nacos_core.results.cluster import Promotion, Sites, StandbyLag
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -45,7 +45,7 @@ async def promote_site(call: Call, asked: PromotedSite) -> Promotion:
     context, site = call.context, asked.site
     if context.cluster.stands_alone:
         raise MembershipRefused("this node stands alone, so it has no sites")
-    promotions = context.own(Promotions)
+    promotions = context.own(SitePromotions)
     if not promotions.check(site):
         return Promotion(site, is_needed=False)
     successor = await promotions.find_successor(site) if asked.is_forced else None

@@ -39,7 +39,7 @@ class AskPosition(Question[Position], frozen=True, tag="sites.position"):
     """A request for the position of a member."""
 
 
-class CheckPromotion(Question[Done], frozen=True, tag="sites.check-promotion"):
+class CheckSitePromotion(Question[Done], frozen=True, tag="sites.check-promotion"):
     """A request to the leader for the refusal that a planned promotion would get now. 0.4.0 does not know it."""
 
     site: str
@@ -61,14 +61,14 @@ class Successor(NamedTuple):
     """The highest term of the members that have answered."""
 
 
-class Promotions:
+class SitePromotions:
     """The part of one member in promotions. All methods raise ``MembershipRefused`` if nothing has changed."""
 
     def __init__(self, raft: "RaftDriver", cluster: "ClusterDriver") -> None:
         self._raft, self._replica = raft, raft.replica
         self._cluster = cluster
         cluster.answer(AskPosition, lambda peer, question: self._find_position())
-        cluster.answer(CheckPromotion, lambda peer, question: self._check_as_leader(question.site))
+        cluster.answer(CheckSitePromotion, lambda peer, question: self._check_as_leader(question.site))
         cluster.answer(TakeOver, self._handle_take_over)
 
     def check(self, site: str) -> bool:
@@ -143,7 +143,7 @@ class Promotions:
         if self._replica.is_leader:
             await self._check_as_leader(site)
         elif self._cluster.version_of(leader_id) != placement.SITES_VERSION:
-            await self._cluster.ask(leader_id, CheckPromotion(site), 2 * BEGIN_SECONDS)
+            await self._cluster.ask(leader_id, CheckSitePromotion(site), 2 * BEGIN_SECONDS)
         else:  # a leader of 0.4.0 has no dry run, so this member judges by the answers of the others
             commit_index, positions = self._replica.commit_index, await self._survey()
             ready_ids = {

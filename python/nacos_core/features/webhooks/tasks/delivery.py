@@ -16,7 +16,7 @@ import trio
 from msgspec.structs import replace
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
@@ -183,14 +183,14 @@ class Delivery:
         """Return the changes for the next request, and the position in the history after them."""
         configs = self._host.hub.configs
         found: list[HistoryEvent] = []
-        done_id, last_id = self._host.state[ChangeLog].find_next_ids(self._progress.change_id)
+        done_id, last_id = self._host.state[ChangeStore].find_next_ids(self._progress.change_id)
         is_filtered = self.target.namespaces or self.target.name in self._webhooks.groups
         count_max = FILTERED_CHANGES_COUNT_MAX if is_filtered else QUEUE_COUNT_MAX
         first_id = id = max(done_id, last_id - count_max)
         lost_count = id - done_id
         while id < min(last_id, first_id + _SCAN_COUNT) and (self._is_chat or not found):
             change = configs.history_event(id + 1)
-            if change is None and self._host.state[ChangeLog].is_reserved(id + 1):
+            if change is None and self._host.state[ChangeStore].is_reserved(id + 1):
                 id += 1
                 continue
             if change is None and found:

@@ -2,8 +2,8 @@
 
 from typing import TYPE_CHECKING, Any, get_args
 
-from nacos_core.features.change_log.records import RECORDS_VERSION
-from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.change_store.records import RECORDS_VERSION
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, encode
 from nacos_core.results.changes import BulkKind, Kind
 
@@ -38,15 +38,15 @@ class PartOf(Command, frozen=True, tag="change.part"):
         return self.unwrap()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        log, last_id = state[ChangeLog], state.hub.configs.last_event_id
+        store, last_id = state[ChangeStore], state.hub.configs.last_event_id
         outcome = state.apply_command(self._decode(state), index, now_ms)
         if state.hub.configs.last_event_id != last_id:
-            log.join(self.name)
-            if self.kind is not None and log.find(self.name) is None:
-                log.describe(self.kind, self.user, self.message)
-                log.note(undoes=self.undoes)
+            store.join(self.name)
+            if self.kind is not None and store.find(self.name) is None:
+                store.describe(self.kind, self.user, self.message)
+                store.note(undoes=self.undoes)
                 if self.kind in get_args(BulkKind):
-                    log.take_number("bulk")
+                    store.take_number("bulk")
         return outcome
 
 
@@ -66,7 +66,7 @@ class NoteBulkWrite(Command, frozen=True, tag="config.bulk"):
         return ()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        log = state[ChangeLog]
-        log.describe(self.kind, self.user, self.message)
-        log.note(ranges=tuple(reversed(self.ranges)))
-        return log.take_number("bulk")
+        store = state[ChangeStore]
+        store.describe(self.kind, self.user, self.message)
+        store.note(ranges=tuple(reversed(self.ranges)))
+        return store.take_number("bulk")

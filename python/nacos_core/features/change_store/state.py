@@ -8,9 +8,9 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log import released
-from nacos_core.features.change_log.reasons import StoredReason
-from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, InstanceItems, Record, ValueItem
+from nacos_core.features.change_store import released
+from nacos_core.features.change_store.reasons import StoredReason
+from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.retention import LASTING_VERSION
 from nacos_core.replication.versions import VersionState
@@ -63,7 +63,7 @@ class SavedChanges(released.ReleasedRecords):
     change_counters: dict[str, int] = msgspec.field(default_factory=dict)
 
 
-class ChangeLog:
+class ChangeStore:
     """The records of the latest changes. It is a ``state_machine.EntryObserver``."""
 
     saved_type = SavedChanges

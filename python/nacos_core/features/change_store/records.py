@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.results.changes import Kind, State
 
 RECORDS_VERSION: Final = 4
