@@ -1,7 +1,7 @@
 # Benchmarks
 
 .PHONY: logins-bench bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
-.PHONY: pauses-bench cluster-bench scale load results
+.PHONY: commands-bench pauses-bench cluster-bench scale load results
 
 ## results: measure all tables of benches/RESULTS.md, and write it and docs/site.svg; needs root, ip and Go
 results: build generator .venv/.test-tools
@@ -45,6 +45,10 @@ logins-bench: build .venv/.test-tools
 ## client-bench: measure the Python client beside another version and nacos-sdk-python
 client-bench: build
 	$(BIN)/python benches/client.py $(ARGS)
+
+## commands-bench: time three commands beside another installation; ARGS='--other PYTHON'
+commands-bench: build
+	$(BIN)/python benches/commands.py $(ARGS)
 
 ## sites-bench: measure writes and the lag with a standby site behind a slow link; needs root and ip
 sites-bench: build generator

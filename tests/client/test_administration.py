@@ -15,7 +15,8 @@ from nacos_core.client import blocking
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
 from nacos_core.client.http import configs as config_routes
-from nacos_core.client.http.connections import HttpFailure, Response
+from nacos_core.client.http.exchange import Response
+from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.parts import LazyPart
 from support.commands import hide_values, record_urls
 from support.patience import PATIENCE_S

@@ -13,7 +13,8 @@ import pytest
 from anyio.abc import SocketAttribute, SocketStream
 from anyio.streams.buffered import BufferedByteReceiveStream
 
-from nacos_core.client.http.connections import HttpClient, HttpFailure, Request
+from nacos_core.client.http.connections import HttpClient
+from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.servers import parse_servers
 from support.patience import PATIENCE_S
 

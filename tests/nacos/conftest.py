@@ -27,8 +27,9 @@ import anyio
 import httpx
 import pytest
 
-from nacos_core.client.http.connections import HttpClient, HttpFailure
+from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.location import parse_state, request_state
+from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.servers import parse_servers
 from support.nacos_target import Nacos
 from support.node_thread import NodeThread

@@ -18,7 +18,9 @@ def find_files(pattern: str) -> set[str]:
 
 def test_commands_have_no_routes_and_one_parser():
     assert find_files(r"/v[123]/|import argparse|import httpx") == set()
-    assert find_files(r"client\.admin import|administration\.remote|any_server") == {"migrate.py"}
+    assert find_files(r"client\.admin import|client\.http\.(?!fallback)|administration\.remote|any_server") == {
+        "migrate.py"
+    }
 
 
 def test_only_older_names_use_a_private_part_of_the_client():

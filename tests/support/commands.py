@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 
 from nacos_core import cli
 from nacos_core.client import values
-from nacos_core.client.http.connections import HttpClient, Request
+from nacos_core.client.http.connections import HttpClient
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     import pytest
+
+    from nacos_core.client.http.requests import Request
 
 
 class Printed(NamedTuple):

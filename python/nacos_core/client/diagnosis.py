@@ -14,8 +14,10 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
-from nacos_core.client.http.connections import HttpClient, HttpFailure, Response
+from nacos_core.client.http.connections import HttpClient
+from nacos_core.client.http.exchange import Response
 from nacos_core.client.http.location import AGENT, locate, parse_state, request_state
+from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
     PATH_REMEDY,

@@ -10,9 +10,10 @@
 import struct
 import zlib
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
+
+import msgspec
 
 MESSAGE_BYTES_MAX: Final = 10 * 1024 * 1024
 """Longest message from a server, also after decompression. This is the default of Nacos' clients."""
@@ -158,8 +159,7 @@ def _read_varint(message: memoryview, position: int) -> tuple[int, int]:
     raise InvalidPayload("the payload is truncated")
 
 
-@dataclass(frozen=True, slots=True)
-class Message:
+class Message(msgspec.Struct, frozen=True):
     """A message from the server: the response to a call, or a push on the stream."""
 
     call: int
@@ -168,8 +168,7 @@ class Message:
     """JSON."""
 
 
-@dataclass(frozen=True, slots=True)
-class Ended:
+class Ended(msgspec.Struct, frozen=True):
     """The end of a call, after its last message. Cancelled calls have none."""
 
     call: int
@@ -177,15 +176,13 @@ class Ended:
     message: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class GoingAway:
+class GoingAway(msgspec.Struct, frozen=True):
     """The server accepts no new calls on this connection. Accepted calls continue."""
 
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class Closed:
+class Closed(msgspec.Struct, frozen=True):
     """The end of the connection and of all its calls. This is the last event."""
 
     reason: str | None

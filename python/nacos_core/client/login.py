@@ -14,7 +14,7 @@ from nacos_core.client.tls import Tls
 
 if TYPE_CHECKING:
     from nacos_core.client.contexts import Context
-    from nacos_core.client.http.connections import Response
+    from nacos_core.client.http.exchange import Response
 
 
 CLIENT_TOKEN_LIFE: Final = 0.9
@@ -60,6 +60,7 @@ class Login:
     ) -> None:
         if password:  # load h11 now: no request has to wait for the import, and no forked process finds it half done
             import_module("nacos_core.client.http.location")
+            import_module("nacos_core.client.http.exchange")
 
         self.username: Final = username
         self.origin = origin
@@ -114,8 +115,9 @@ class Login:
 
     async def fetch(self, named: ServerAddress) -> _LoggedIn:
         """Log in. Raises as ``token``."""
-        from nacos_core.client.http.connections import HttpClient, HttpFailure, Request
+        from nacos_core.client.http.connections import HttpClient
         from nacos_core.client.http.location import locate
+        from nacos_core.client.http.requests import HttpFailure, Request
 
         server = await locate(named, self._tls)
         async with HttpClient(self._tls, self._timeout_seconds, connect_seconds=limits.CLIENT_CONNECT_SECONDS) as http:

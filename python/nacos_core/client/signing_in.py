@@ -10,8 +10,9 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.contexts import Context
 from nacos_core.client.errors import AccessDenied, Unreachable
 from nacos_core.client.http.api import AdminApi
-from nacos_core.client.http.connections import HttpClient, HttpFailure
+from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.location import locate, parse_state, request_state
+from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress, parse_servers

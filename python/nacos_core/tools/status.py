@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.tools.changes.command import HEADS, build_row
+from nacos_core.tools.changes.rows import HEADS, build_row
 from nacos_core.tools.shared.commands import command
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
 from nacos_core.tools.shared.remote import connected, namespace_option

@@ -4,16 +4,17 @@ import copy
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, Self, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Self, TypeAlias
 from urllib.parse import urlencode
 
 import anyio.to_thread
 
 from nacos_core import limits
 from nacos_core.client.errors import AccessDenied, ClientClosed, NoSuchRoute, Unreachable
-from nacos_core.client.http.connections import HttpClient, HttpFailure, Request, Response
+from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.dialects import V3, Dialect
 from nacos_core.client.http.location import AGENT, identify, is_before, locate
+from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.http.responses import NoSuchPath, OnReceipt, read_response
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.remedies import explain
@@ -21,13 +22,17 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.errors import OutcomeUnknown
 
+if TYPE_CHECKING:
+    from nacos_core.client.http.exchange import Response
+
+
 CLIENT_TRANSFER_SECONDS: Final = 300.0
 """Maximum silence of the server while it packs or unpacks an archive."""
 _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 
 FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
-ReadBody: TypeAlias = Callable[[Response], Awaitable[Any]]
+ReadBody: TypeAlias = Callable[["Response"], Awaitable[Any]]
 """Reads a successful response that is not JSON."""
 
 

@@ -11,8 +11,8 @@ from typing import IO, Any, Final, Literal, TypeAlias
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
 from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi, ReadBody
-from nacos_core.client.http.connections import Request
 from nacos_core.client.http.dialects import V1, V3, Dialect, Route
+from nacos_core.client.http.requests import Request
 from nacos_core.client.http.transfers import Download, build_upload
 from nacos_core.client.paging import read_pages
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
 from nacos_core.domain.config.reports import ABILITY
@@ -20,7 +21,7 @@ from nacos_core.errors import CasMismatch, OutcomeUnknown
 if TYPE_CHECKING:
     from nacos_core.client.administration.remote import Remote
     from nacos_core.client.http.api import AdminApi
-    from nacos_core.client.http.connections import Response as HttpResponse
+    from nacos_core.client.http.exchange import Response as HttpResponse
 
 Fields: TypeAlias = dict[str, Any]
 """A gRPC request or response."""
@@ -127,8 +128,6 @@ def _config_names(fields: Fields) -> dict[str, str]:
 
 
 async def _get_config(admin: "AdminApi", fields: Fields) -> Fields:
-    from nacos_core.client.http.connections import Request
-
     try:
         response: Fields = await admin.send(Request("GET", _CONFIGS, _config_names(fields)), _read_config)
     except NotFound as error:
@@ -175,7 +174,7 @@ async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
 
 async def _check_ignored_condition(admin: "AdminApi", fields: Fields) -> None:
     """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
-    from nacos_core.client.http.location import is_before  # it imports h11, which gRPC does without
+    from nacos_core.client.http.location import is_before  # a read over gRPC does without it
 
     if is_before(await admin.identify(), 2, 3):
         current = await admin.request("GET", _CONFIGS, _config_names(fields) | {"show": "all"})

@@ -16,10 +16,12 @@ import msgspec
 import nacos_core
 from nacos_core import limits
 from nacos_core.client.errors import Unreachable
-from nacos_core.client.http.connections import HttpClient, HttpFailure, Response
+from nacos_core.client.http.connections import HttpClient
+from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.remedies import explain
 
 if TYPE_CHECKING:
+    from nacos_core.client.http.exchange import Response
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
@@ -81,7 +83,7 @@ def is_before(release: str, major: int, minor: int) -> bool:
     return found is not None and (int(found[1]), int(found[2])) < (major, minor)
 
 
-async def request_state(http: HttpClient, server: "ServerAddress") -> Response:
+async def request_state(http: HttpClient, server: "ServerAddress") -> "Response":
     """Ask a server for its state, which needs no login."""
     for path in _STATE_PATHS:
         response = await http.get(server, path)
@@ -90,7 +92,7 @@ async def request_state(http: HttpClient, server: "ServerAddress") -> Response:
     return response
 
 
-def parse_state(response: Response) -> dict[str, object] | None:
+def parse_state(response: "Response") -> dict[str, object] | None:
     """Return the state in a response of ``request_state``; None if it does not come from a Nacos server."""
     try:
         found = msgspec.json.decode(response.body, type=dict[str, object])

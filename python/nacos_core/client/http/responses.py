@@ -1,17 +1,21 @@
 """Reads the HTTP responses of all versions of the API, and those of proxies in front of it."""
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, refine
-from nacos_core.client.http.connections import Request, Response
+from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls
 from nacos_core.client.servers import ServerAddress
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import OutcomeUnknown
+
+if TYPE_CHECKING:
+    from nacos_core.client.http.exchange import Response
+
 
 OnReceipt = Callable[[object], None]
 
@@ -28,7 +32,7 @@ class NoSuchPath(Exception):
     """The server does not have this version of the API."""
 
 
-def read_response(server: ServerAddress, request: Request, response: Response, on_receipt: OnReceipt | None) -> Any:
+def read_response(server: ServerAddress, request: Request, response: "Response", on_receipt: OnReceipt | None) -> Any:
     """Return the data of a response whose body has arrived, or raise its error."""
     _check_address(server, response)
     _check_page(server, request, response)
@@ -42,7 +46,7 @@ def read_response(server: ServerAddress, request: Request, response: Response, o
         raise refine(error, response.headers.get(ERROR_HEADER.lower())) from None
 
 
-def _check_address(server: ServerAddress, response: Response) -> None:
+def _check_address(server: ServerAddress, response: "Response") -> None:
     """Raise ``Unreachable`` with a remedy if the response asks for another scheme or address."""
     if not server.is_secure and demands_tls(response.status, response.body):
         raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
@@ -51,7 +55,7 @@ def _check_address(server: ServerAddress, response: Response) -> None:
         raise Unreachable(f"{server}: redirects to {place}: use the final address of the server")
 
 
-def _check_page(server: ServerAddress, request: Request, response: Response) -> None:
+def _check_page(server: ServerAddress, request: Request, response: "Response") -> None:
     """Raise an error with a remedy for a page of a proxy or a web server: the request has not reached the API."""
     status, body = response.status, response.body
     is_page = body.lstrip().startswith(b"<") and "html" in response.headers.get("content-type", "")

@@ -6,7 +6,8 @@ from typing import IO, Final
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NoSuchRoute, NotFound, Unreachable
 from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi
-from nacos_core.client.http.connections import Request, Response
+from nacos_core.client.http.exchange import Response
+from nacos_core.client.http.requests import Request
 from nacos_core.client.http.responses import parse_response
 
 _BACKUP: Final = "/nacos/v3/admin/core/backup"

@@ -9,10 +9,11 @@ from nacos_core import limits
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.configs import ConfigRoutes
-from nacos_core.client.http.connections import Request, Response
 from nacos_core.client.http.dialects import V1 as V1
 from nacos_core.client.http.dialects import V3 as V3
 from nacos_core.client.http.dialects import Dialect as Dialect
+from nacos_core.client.http.exchange import Response
+from nacos_core.client.http.requests import Request
 from nacos_core.client.http.transfers import download_backup
 from nacos_core.client.login import Login
 from nacos_core.client.servers import ServerAddress

@@ -8,11 +8,19 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core.client.administration.notes import PENDING, describe_state, format_time
+from nacos_core.client.administration.notes import PENDING, format_time
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.changes import review
-from nacos_core.tools.changes.following import Reporter, and_more, describe_request, settle
+from nacos_core.tools.changes.following import Reporter, describe_request, settle
 from nacos_core.tools.changes.reversal import print_reversed
+from nacos_core.tools.changes.rows import (
+    HEADS,
+    build_row,
+    describe_change,
+    describe_clients,
+    describe_item,
+    describe_people,
+)
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
 from nacos_core.tools.shared.exit_codes import DONE
@@ -23,15 +31,11 @@ from nacos_core.tools.shared.writing import WAITING_EPILOG, force_option, in_ste
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Terms
-    from nacos_core.results.changes import ChangeClients, ChangedItem, ChangeRow
+    from nacos_core.results.changes import ChangeRow
     from nacos_core.tools.shared.printer import Printer
 
-HEADS: Final = ("ID", "WHEN", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY")
 _TIMEOUT_SECONDS: Final = 30.0
 """The server waits for members that do not name their clients."""
-_ACTIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
-_MESSAGE_CHARACTERS_MAX: Final = 80
-"""In the list. ``show`` prints the whole message."""
 _KINDS: Final = "config, gray, apply, value, request, rollout, import, clone, removal or instance; several with commas"
 _IDS: Final = live_names(lambda client, _: (each.change_id for each in islice(client.changes.list(), 100)))
 
@@ -88,13 +92,13 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
     found = client.changes.get(id)
     change, id = found.change, found.change.change_id
     lines = {
-        id: _describe_change(change),
+        id: describe_change(change),
         "when": format_time(change.time),
-        "who": _describe_people(change),
+        "who": describe_people(change),
         "why": " ".join(change.message.split()),
         "comment" if change.rollout_id is None else "rollout": change.reason,
         "evidence": found.evidence,
-        "clients": _describe_clients(change.clients),
+        "clients": describe_clients(change.clients),
     }
     if change.state in PENDING:
         shown = client.changes.review(f"request-{change.request_id}", reveal=reveal)
@@ -147,8 +151,8 @@ def confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) ->
     client.changes.undo(id, dry_run=True, **checked)
     change = client.changes.get(id).change
     with beside_question(out) as screen:
-        screen.heading(f"{change.change_id}: {_describe_change(change)}")
-        lines = {"when": format_time(change.time), "who": _describe_people(change), "why": change.message}
+        screen.heading(f"{change.change_id}: {describe_change(change)}")
+        lines = {"when": format_time(change.time), "who": describe_people(change), "why": change.message}
         review.print_named(screen, lines.items())
         _print_items(screen, change)
         try:
@@ -186,66 +190,11 @@ def resume(out: Printer, client: BlockingClient, id: str, wait: bool) -> int:
 review.add_decisions(main, _of_one, lambda _, request: request.change_id)
 
 
-def build_row(change: ChangeRow) -> tuple[str, ...]:
-    """Return the cells for ``HEADS``."""
-    message = " ".join(change.message.split())
-    if len(message) > _MESSAGE_CHARACTERS_MAX:
-        message = f"{message[: _MESSAGE_CHARACTERS_MAX - 3]}..."
-    names = (change.change_id, format_time(change.time), _describe_people(change), ",".join(change.namespaces))
-    return *names, _describe_change(change), _describe_clients(change.clients), message
-
-
 def _print_items(out: Printer, change: ChangeRow) -> None:
-    items = [(_describe_item(each), each) for each in change.items]
+    items = [(describe_item(each), each) for each in change.items]
     items += [(f"filled in {each.name}", each) for each in change.filled]
     rows = [(text, each.namespace_id, each.group_name, each.event_id or None) for text, each in items]
     heads = ("WHAT", "NAMESPACE", "GROUP") + ("EVENT",) * (not out.is_for_person)
     out.table(heads, (each[: len(heads)] for each in rows))
     if (rest_count := change.items_count + change.filled_count - len(rows)) > 0:
         out.text(f"and {rest_count} more")
-
-
-def _describe_people(change: ChangeRow) -> str:
-    verb = change.state if change.state in ("rejected", "withdrawn") else "approved"
-    user = (change.user or "-") + (" (override)" if change.is_override else "")
-    return user + (f", {verb} by {change.reviewer}" if change.reviewer else "")
-
-
-def _describe_change(change: ChangeRow) -> str:
-    text, names = _describe_item(change.items[0]), and_more(change.items[0].name, change.items_count)
-    if change.items_count > 1:
-        counts = {"created": change.created_count, "changed": change.changed_count, "removed": change.removed_count}
-        text = f"{names}: {', '.join(f'{count} {name}' for name, count in counts.items() if count)}"
-    if change.kind in ("import", "clone"):
-        text = f"{change.kind}, {text}"
-    if change.state != "done":
-        text = f"{describe_state(change)}: {names}"
-    links = {"takes back": change.undoes_id or change.undoes, "taken back by": change.undone_by_id or change.undone_by}
-    return text + "".join(f" ({words} {id})" for words, id in links.items() if id)
-
-
-def _describe_item(item: ChangedItem) -> str:
-    action, instance = _ACTIONS[item.operation], item.instance
-    if instance is None:
-        kind = f"gray release {item.gray_name} of " if item.gray_name else "value " * (item.type == "value")
-        return f"{action} {kind}{item.name}"
-    fields = [
-        f"{name} " + " -> ".join("as registered" if it is None else str(it).lower() for it in pair)
-        for name, pair in (("enabled", instance.enabled), ("weight", instance.weight))
-        if pair
-    ]
-    fields += [f"metadata {', '.join(instance.metadata_keys)}"] * bool(instance.metadata_keys)
-    return f"{action} {instance.ip}:{instance.port} of {item.name}: {'; '.join(fields)}".removesuffix(": ")
-
-
-def _describe_clients(clients: ChangeClients | None) -> str:
-    if clients is None:
-        return ""
-    first = f"{clients.count - clients.behind_count} of {clients.count} received" if clients.count else "no listeners"
-    details = {
-        "{} applied": clients.applied_count,
-        "{} rejected": clients.rejected_count,
-        "some may have a gray release instead": clients.gray_count,
-        "members without an answer: {}": clients.silent_member_count,
-    }
-    return ", ".join([first, *(text.format(count) for text, count in details.items() if count)])

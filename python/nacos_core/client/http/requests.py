@@ -1,0 +1,30 @@
+"""A request over HTTP, and its failure."""
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+
+class Request(NamedTuple):
+    """A request for any server. Its path is written as ``/nacos/...``."""
+
+    method: str
+    path: str
+    query: Mapping[str, str] = {}
+    form: Mapping[str, str] = {}
+    headers: Mapping[str, str] = {}
+    body: bytes = b""
+    """Only without a form."""
+    progress: Callable[[int, int], object] | None = None
+    """Gets the sent bytes of the body, and its size."""
+    silence_seconds: float | None = None
+    """How long the server may be silent. None: as long as the client allows."""
+
+
+class HttpFailure(Exception):
+    """A request has no complete response. The error of the system or of TLS is its cause."""
+
+    def __init__(self, text: str, *, was_sent: bool = True, is_timeout: bool = False) -> None:
+        super().__init__(text)
+        self.was_sent = was_sent
+        """The server may have received the request."""
+        self.is_timeout = is_timeout
