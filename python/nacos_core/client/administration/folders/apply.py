@@ -149,28 +149,26 @@ class Run:
         opened = await open_changes.load(server)
         folder, found = await self._compare(server)
         opened = open_changes.compare(opened, found, folder, self._scope, terms)
-        if self._group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
-            raise SettingsError(f"neither {self._root} nor its namespaces on the server have the group {self._group}")
-        if (reveals := self._scope.get("reveal", False)) and found.is_atomic:  # for the audit log
+        self._check_group(found)
+        reveals = self._scope.get("reveal", False)
+        if reveals and found.is_atomic:  # the plan has the contents already, but the audit log must record this
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
         drift = await config_drift.find_drift(server, found, is_author=terms is not None)
         shown = describe_plan(found, drift, opened, is_revealed=reveals)
 
         if self._scope.get("check", True):
-            shown.errors, shown.warnings = await config_plan.find_mistakes(found)
-        if shown.errors:
-            remedy = f"{option('--no-check', 'check=False')} skips them"
-            shown.errors.append(f"{len(shown.errors)} of the new contents failed the checks; {remedy}")
+            shown.errors, shown.warnings = await _check_contents(found)
+        # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
-        if found.steps and server.is_own:
-            rolled = {key for each in opened if each.is_rolling for key in each.versions}
-            shown.warnings += await _find_releases(server, found, rolled)
-        if not found.is_atomic:
-            shown.warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
+        shown.warnings += await _warn_of_server(server, found, opened)
         shown.warnings += drift.list_warnings()
         return _Prepared(server, found, drift, opened, shown)
+
+    def _check_group(self, found: Plan) -> None:
+        if self._group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
+            raise SettingsError(f"neither {self._root} nor its namespaces on the server have the group {self._group}")
 
     def _list_errors(self, folder: SeedFolder, found: Plan, drift: Drift, opened: list[OpenChange]) -> Iterator[str]:
         yield from (*config_plan.find_losses(found, folder), *found.values.errors)
@@ -216,6 +214,26 @@ class Run:
         yield from (f"{option('--prune', 'prune')} keeps {'/'.join(key)}: {why}" for key, why in kept.items())
         for key in sorted(folder.items.keys() - folder.paths.keys() - kept.keys()):
             yield f"the metadata lists {'/'.join(key)}, but there is no such file"
+
+
+async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
+    """Return the errors and the warnings of the checks. The last error says how to skip them."""
+    errors, warnings = await config_plan.find_mistakes(found)
+    if errors:
+        remedy = f"{option('--no-check', 'check=False')} skips them"
+        errors.append(f"{len(errors)} of the new contents failed the checks; {remedy}")
+    return errors, warnings
+
+
+async def _warn_of_server(server: Server, found: Plan, opened: list[OpenChange]) -> list[str]:
+    """Name the gray releases that the plan concerns, and say if the server cannot apply it as a whole."""
+    warnings = []
+    if found.steps and server.is_own:
+        rolled = {key for each in opened if each.is_rolling for key in each.versions}  # the plan names their rollouts
+        warnings += await _find_releases(server, found, rolled)
+    if not found.is_atomic:
+        warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
+    return warnings
 
 
 def _gives_new_content(found: Plan) -> bool:

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -24,9 +24,17 @@ from nacos_core.results.applies import AffectedChange, Effect
 from nacos_core.results.changes import ChangePage, PlannedChange
 from nacos_core.seeds.folder import SeedFolder
 
-_Version: TypeAlias = tuple[str | None, dict[str, str]]
 
-_ABSENT: Final[_Version] = "", {}
+class ItemVersion(NamedTuple):
+    """A configuration or a value in the form in which the server describes the result of an open change."""
+
+    md5: str | None
+    """Of the content. Empty: it does not exist. None: the server does not show it."""
+    fields: dict[str, str]
+    """The attributes that are not empty."""
+
+
+_ABSENT: Final = ItemVersion("", {})
 _EFFECTS: Final[dict[Effect, str]] = {
     "replaced": "it is an earlier apply, which this one ends",
     "repeated": "it has these changes already, and goes on with its own options",
@@ -54,9 +62,9 @@ class OpenChange(PlannedChange):
         return self.change.state not in PENDING
 
     @property
-    def versions(self) -> dict[Key, _Version]:
-        """The versions that it will leave."""
-        return {(it.namespace_id, it.group_name, it.name): (it.md5, it.fields) for it in self.items}
+    def versions(self) -> dict[Key, ItemVersion]:
+        """The versions that it will leave. The key of a value has no group."""
+        return {(it.namespace_id, it.group_name, it.name): ItemVersion(it.md5, it.fields) for it in self.items}
 
     def resume(self) -> Change[Any]:
         """Return the result of the apply that has made this change."""
@@ -97,65 +105,121 @@ def compare(
     Args:
         terms: those of the apply; None if it is only a plan.
     """
-
-    def is_in_scope(key: Key) -> bool:
-        return key[0] in plan.namespaces and scope.get("group", "") in ("", key[1])
-
     given = terms or Terms()
-    request = given.get("request")
-    changes = [each for each in changes if request not in (each.id, each.change.id, str(each.change.request_id))]
-    changes = [each for each in changes if any(map(is_in_scope, each.versions))]
+    comparison = _Comparison(plan, folder, scope, terms)
+    changes = [each for each in changes if comparison.concerns(each) and not _is_target(each, given)]
     changes.sort(key=lambda each: each.change.due_time or 0)
-    wanted = _list_wanted(plan, folder)
-    if scope.get("prune"):
-        for key in {key for each in changes for key in each.versions if is_in_scope(key)} - plan.kept.keys():
-            if key[0] in (plan.counts if key[1] else folder.value_paths):
-                wanted.setdefault(key, _ABSENT)
-
-    def differs(each: OpenChange) -> bool:
-        return any(wanted.get(key, version) != version for key, version in each.versions.items())
-
-    earlier = [each for each in changes if _precedes(each, _read_time(given)) and differs(each)]
-    for key, version in {key: it for each in earlier for key, it in each.versions.items()}.items():
-        if wanted.get(key, version) != version:
-            _restore(plan, folder, key)
-    keys = {each.key for each in plan.steps} | {(each.key[0], "", each.key[1]) for each in plan.values.steps}
-    for each in changes:
-        if each in earlier:
-            each.effect = "earlier"
-        elif not each.is_of_folder or (each.change.state == "draft" and not each.is_own):
-            each.effect = "left"
-        elif each.versions.keys() == keys and not differs(each) and _has_terms(each, terms):
-            each.effect = "repeated"
-        elif differs(each) or not keys.isdisjoint(each.versions):
-            is_covered = not each.has_hidden_items and all(map(is_in_scope, each.versions))
-            each.is_ended_by_author = is_covered and not each.is_own
-            if is_covered and each.is_own:
-                each.effect = "replaced"
-            elif differs(each):
-                each.effect = "blocking"
-    return [each for each in changes if each.effect == "repeated" or not given.get("draft")]
+    comparison.set_effects(changes)
+    if given.get("draft"):  # a draft changes nothing yet, so it neither ends another change nor is blocked by one
+        return [each for each in changes if each.effect == "repeated"]
+    return changes
 
 
-def _list_wanted(plan: Plan, folder: SeedFolder) -> dict[Key, _Version]:
-    """Return the versions that the folder asks for."""
+def _is_target(change: OpenChange, terms: Terms) -> bool:
+    """Return whether the apply goes into this request, which any of its ids may name."""
+    return terms.get("request") in (change.id, change.change.id, str(change.change.request_id))
+
+
+class _Comparison:
+    """The versions that a folder asks for, and the effect of its apply on open changes."""
+
+    def __init__(self, plan: Plan, folder: SeedFolder, scope: Scope, terms: Terms | None) -> None:
+        self._plan, self._folder, self._scope, self._terms = plan, folder, scope, terms
+        self._wanted = _list_wanted_configs(plan) | _list_wanted_values(plan, folder)
+
+    def concerns(self, change: OpenChange) -> bool:
+        """Return whether a change has an item in the namespaces and the group of the plan."""
+        return any(map(self._is_in_scope, change.versions))
+
+    def set_effects(self, changes: list[OpenChange]) -> None:
+        """Give each change its effect. They are in the order of their times."""
+        at_ms = _read_time(self._terms or Terms())
+        earlier = [each for each in changes if _precedes(each, at_ms) and self._differs(each)]
+        self._build_on(earlier)
+        planned_keys = {each.key for each in self._plan.steps}
+        planned_keys.update(_key_of_value(*each.key) for each in self._plan.values.steps)
+        for each in changes:
+            each.effect = "earlier" if each in earlier else self._find_effect(each, planned_keys)
+            each.is_ended_by_author = each.effect in ("left", "blocking") and self._is_replaceable(each, planned_keys)
+
+    def _build_on(self, earlier: list[OpenChange]) -> None:
+        """Add steps for the items that these changes will have moved away from the folder by the time of the apply."""
+        left_versions: dict[Key, ItemVersion] = {}
+        for each in earlier:
+            left_versions |= each.versions
+        for key, version in left_versions.items():
+            if self._is_unwanted(key, version):
+                _restore(self._plan, self._folder, key)
+
+    def _find_effect(self, change: OpenChange, planned_keys: set[Key]) -> Effect:
+        if not _is_managed(change):
+            return "left"
+        differs = self._differs(change)
+        if not differs and change.versions.keys() == planned_keys and _has_terms(change, self._terms):
+            return "repeated"
+        if change.is_own and self._is_replaceable(change, planned_keys):
+            return "replaced"
+        return "blocking" if differs else "left"
+
+    def _is_replaceable(self, change: OpenChange, planned_keys: set[Key]) -> bool:
+        """Return whether this apply would end a change if both had the same author."""
+        is_in_the_way = self._differs(change) or not planned_keys.isdisjoint(change.versions)
+        # Ending it would also drop its other items, and this apply does not make those again.
+        is_covered = not change.has_hidden_items and all(map(self._is_in_scope, change.versions))
+        return _is_managed(change) and is_in_the_way and is_covered
+
+    def _differs(self, change: OpenChange) -> bool:
+        """Return whether a change would move the server away from the folder."""
+        return any(self._is_unwanted(key, version) for key, version in change.versions.items())
+
+    def _is_unwanted(self, key: Key, version: ItemVersion) -> bool:
+        if key in self._wanted:
+            return version != self._wanted[key]
+        return version != _ABSENT and self._is_pruned(key)
+
+    def _is_pruned(self, key: Key) -> bool:
+        """Return whether the apply would remove an item that the folder lacks."""
+        if not self._scope.get("prune") or not self._is_in_scope(key) or key in self._plan.kept:
+            return False
+        namespace, group, _ = key
+        return namespace in (self._plan.counts if group else self._folder.value_paths)
+
+    def _is_in_scope(self, key: Key) -> bool:
+        namespace, group, _ = key
+        return namespace in self._plan.namespaces and self._scope.get("group", "") in ("", group)
+
+
+def _is_managed(change: OpenChange) -> bool:
+    """Return whether applies take a change into account: it is an apply of a folder, and no draft of another user."""
+    return change.is_of_folder and (change.is_own or change.change.state != "draft")
+
+
+def _key_of_value(namespace: str, name: str) -> Key:
+    return namespace, "", name
+
+
+def _list_wanted_configs(plan: Plan) -> dict[Key, ItemVersion]:
     configs = {key: each.config for key, each in plan.unchanged.items()} | {each.key: each.new for each in plan.steps}
     wanted = dict.fromkeys(configs, _ABSENT)
     for key, config in configs.items():
         if config is not None:
             attributes = {each.name: getattr(config, field) for field, each in ATTRIBUTES.items()}
             wanted[key] = _describe(config.content, attributes | {"type": config.type})
-    for namespace, name in (*plan.values.unchanged, *(each.key for each in plan.values.steps if each.new)):
-        value = folder.seeds.values[namespace, name]
-        fields = {"secret": "true" * value.is_secret, "sharedWith": ",".join(value.shared_with)}
-        wanted[namespace, "", name] = _describe(value.text or "", fields)
     return wanted
 
 
-def _describe(text: str, fields: dict[str, str]) -> _Version:
-    return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest(), {
-        name: it for name, it in fields.items() if it
-    }
+def _list_wanted_values(plan: Plan, folder: SeedFolder) -> dict[Key, ItemVersion]:
+    wanted = {}
+    for key in (*plan.values.unchanged, *(each.key for each in plan.values.steps if each.new)):
+        value = folder.seeds.values[key]
+        fields = {"secret": "true" if value.is_secret else "", "sharedWith": ",".join(value.shared_with)}
+        wanted[_key_of_value(*key)] = _describe(value.text or "", fields)
+    return wanted
+
+
+def _describe(text: str, fields: dict[str, str]) -> ItemVersion:
+    md5 = hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
+    return ItemVersion(md5, {name: it for name, it in fields.items() if it})
 
 
 def _precedes(change: OpenChange, at_ms: int | None) -> bool:
@@ -168,13 +232,16 @@ def _precedes(change: OpenChange, at_ms: int | None) -> bool:
 
 def _restore(plan: Plan, folder: SeedFolder, key: Key) -> None:
     """Add the step for an item that equals the folder now, but no longer will at the time of the apply."""
-    if not key[1]:
-        if plan.values.unchanged.pop(name := key[::2], None) is not None:
-            plan.values.steps.append(ValueStep(name, plan.values.current[name], folder.seeds.values[name]))
+    namespace, group, name = key
+    if not group:
+        value_key = namespace, name
+        if plan.values.unchanged.pop(value_key, None) is not None:
+            step = ValueStep(value_key, plan.values.current[value_key], folder.seeds.values[value_key])
+            plan.values.steps.append(step)
     elif current := plan.unchanged.pop(key, None):
         plan.steps.append(Step(key, current, current.config))
-    elif all(each.key != key for each in plan.steps):
-        plan.steps.append(Step(key, Current(Config(key[1], key[2], ""), ""), None))
+    elif all(each.key != key for each in plan.steps):  # it will have been created, and is pruned
+        plan.steps.append(Step(key, Current(Config(group, name, ""), ""), None))
 
 
 def _read_time(terms: Terms) -> int | None:
@@ -189,14 +256,13 @@ def _has_terms(change: OpenChange, terms: Terms | None) -> bool:
     if change.is_rolling:
         return bool(terms.get("steps"))
     is_reviewed = row.state != "scheduled" or bool(row.reviewer)
-    found = row.due_time, change.has_steps, is_reviewed, row.state == "draft"
-    asked = (
-        _read_time(terms),
-        bool(terms.get("steps")),
-        terms.get("review") not in (None, False),
-        bool(terms.get("draft")),
+    return (
+        not row.is_stale
+        and row.due_time == _read_time(terms)
+        and change.has_steps == bool(terms.get("steps"))
+        and is_reviewed == (terms.get("review") not in (None, False))
+        and (row.state == "draft") == bool(terms.get("draft"))
     )
-    return found == asked and not row.is_stale
 
 
 async def end(remote: Remote, changes: Iterable[OpenChange]) -> None:

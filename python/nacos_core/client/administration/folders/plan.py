@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 from pathlib import Path
@@ -221,47 +221,87 @@ async def make_plan(
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own and await _has_applies(server), namespaces)
     created = {each.id for each in await server.namespaces(is_brief=True)} | {DEFAULT_NAMESPACE}
+    planner = _Planner(server, folder, plan, group=group, prunes=prunes, line_ends=line_ends)
     for number, namespace in enumerate(namespaces):
         if progress:
             progress(number, len(namespaces))
-        wanted = sorted(key for key in folder.seeds.configs if key[0] == namespace and group in ("", key[1]))
-        blank = [key for key in folder.blank if key[0] == namespace and group in ("", key[1])]
-        try:
-            listed = await list_keys(server, namespace)
-        except AccessDenied:
-            if prunes:
-                raise
-            listed = dict.fromkeys([*wanted, *blank], "")  # the user may have rights for only some groups
-        if namespace not in created and not listed:
-            plan.new_namespaces.append(namespace)
-        if not _has_configs(folder, namespace):
-            continue
-        count, listed = len(listed), {key: md5 for key, md5 in listed.items() if group in ("", key[1])}
-        others = sorted(key for key in listed.keys() - folder.paths if group or key[1] not in REGISTRY_GROUPS)
-        plan.kept |= checkout.find_kept(folder, others)
-        others = [key for key in others if key not in plan.kept]
-        needed = {*folder.paths, *(others if prunes else ())}
-        current = await read_configs(server, {key: md5 for key, md5 in listed.items() if key in needed})
-        plan.blank |= {key: key in current for key in blank}
-        for key in wanted:
-            old = current.get(key)
-            new = complete(server, folder, key, old and old.config, line_ends)
-            plan.other_line_ends_count += new.content != folder.seeds.configs[key].content
-            if old is not None and new == old.config:
-                plan.unchanged[key] = old
-            else:
-                plan.steps.append(Step(key, old, new))
-        if prunes:
-            plan.steps += [Step(key, current[key], None) for key in others if key in current]
-            plan.counts[namespace] = count
-        else:
-            plan.unmanaged += others
+        await planner.add_namespace(namespace, is_created=namespace in created)
     if not HAS_CORE:
         await _check_names(server, folder, [each.key for each in plan.steps if each.old is None])
     await _add_values(server, folder, plan, namespaces, group, prunes=prunes)
     if progress:
         progress(len(namespaces), len(namespaces))
     return plan
+
+
+@dataclass(frozen=True, slots=True)
+class _Planner:
+    """Adds the differences between the configurations of a folder and those of a server to a plan."""
+
+    server: Server
+    folder: SeedFolder
+    plan: Plan
+    group: str
+    prunes: bool
+    line_ends: str
+
+    async def add_namespace(self, namespace: str, *, is_created: bool) -> None:
+        """Compare one namespace."""
+        wanted = sorted(self._select(self.folder.seeds.configs, namespace))
+        blank = self._select(self.folder.blank, namespace)
+        listed = await self._list_keys(namespace, [*wanted, *blank])
+        if not is_created and not listed:
+            self.plan.new_namespaces.append(namespace)
+        if not _has_configs(self.folder, namespace):
+            return
+        stored = self._select(listed, namespace)
+        others = self._find_others(stored)
+        current = await self._read_needed({key: listed[key] for key in stored}, others)
+        self.plan.blank |= {key: key in current for key in blank}
+        for key in wanted:
+            self._add_config(key, current.get(key))
+        if self.prunes:
+            self.plan.counts[namespace] = len(listed)
+            self._add_removals(others, current)
+        else:
+            self.plan.unmanaged += others
+
+    def _select(self, keys: Iterable[Key], namespace: str) -> list[Key]:
+        return [key for key in keys if key[0] == namespace and self.group in ("", key[1])]
+
+    async def _list_keys(self, namespace: str, own_keys: list[Key]) -> dict[Key, str]:
+        """Return the keys of the server. A user with rights for only some groups gets those of the folder instead."""
+        try:
+            return await list_keys(self.server, namespace)
+        except AccessDenied:
+            if self.prunes:
+                raise
+            return dict.fromkeys(own_keys, "")
+
+    def _find_others(self, stored: list[Key]) -> list[Key]:
+        """Return the keys that only the server has. Those that must not be pruned go into ``Plan.kept`` instead."""
+        others = sorted(key for key in stored if key not in self.folder.paths)
+        if not self.group:
+            others = [key for key in others if key[1] not in REGISTRY_GROUPS]
+        self.plan.kept |= checkout.find_kept(self.folder, others)
+        return [key for key in others if key not in self.plan.kept]
+
+    async def _read_needed(self, listed: dict[Key, str], others: list[Key]) -> dict[Key, Current]:
+        """Read the configurations that the folder has, and those that are pruned."""
+        needed = {*self.folder.paths, *(others if self.prunes else ())}
+        return await read_configs(self.server, {key: md5 for key, md5 in listed.items() if key in needed})
+
+    def _add_config(self, key: Key, old: Current | None) -> None:
+        new = complete(self.server, self.folder, key, old and old.config, self.line_ends)
+        if new.content != self.folder.seeds.configs[key].content:
+            self.plan.other_line_ends_count += 1
+        if old is not None and new == old.config:
+            self.plan.unchanged[key] = old
+        else:
+            self.plan.steps.append(Step(key, old, new))
+
+    def _add_removals(self, others: list[Key], current: dict[Key, Current]) -> None:
+        self.plan.steps += [Step(key, current[key], None) for key in others if key in current]
 
 
 async def _check_names(server: Server, folder: SeedFolder, keys: list[Key]) -> None:
@@ -320,61 +360,113 @@ async def _has_applies(server: Server) -> bool:
 
 def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None, line_ends: str) -> Config:
     """Return the version that the folder asks for. Attributes that it does not manage are those of the old version."""
+    base = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
+    fields = _list_managed_fields(folder, key, base, line_ends)
+    if old is not None and not server.is_own and _is_equal_as_reported(server, old, fields):
+        return old
+    return msgspec.structs.replace(base, **fields)
+
+
+def _list_managed_fields(folder: SeedFolder, key: Key, base: Config, line_ends: str) -> dict[str, Any]:
+    """Return the fields that a folder sets. The others stay as in ``base``."""
     given, item = folder.seeds.configs[key], folder.items.get(key)
-    new = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
-    fields: dict[str, Any] = {"content": choose_content(given.content, new.content, line_ends)}
-    if item is not None or fields["content"] != new.content:
+    fields: dict[str, Any] = {"content": choose_content(given.content, base.content, line_ends)}
+    if item is not None or fields["content"] != base.content:  # the old key suits only the old content
         fields["encrypted_data_key"] = given.encrypted_data_key or ""
+    for name in ATTRIBUTES:
+        if getattr(given, name) or _removes_attribute(item, name):
+            fields[name] = getattr(given, name)
+    if "values" in fields:
+        fields["values"] = read_values(given.values)
     if given.type:
         fields["type"] = stored_type(given.type)
-    for name in ATTRIBUTES:
-        # A schema and a template are protections, so only an item that names them removes them.
-        if getattr(given, name) or (item is not None and (name not in ("schema", "values") or name in item)):
-            fields[name] = read_values(given.values) if name == "values" else getattr(given, name)
-    if fields.get("values") and not (given.type or new.values):
-        fields["type"] = type_of_new_template(key[2], new.type)
-    if old is not None and not server.is_own and not fields.get("values"):
-        unknown = ("type", *ATTRIBUTES) if server.is_rnacos else _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
-        has_same_tags = split_tags(fields.get("tags", old.tags)) == split_tags(old.tags)
-        known = {
-            name: value
-            for name, value in fields.items()
-            if name not in unknown and (name != "tags" or not has_same_tags)
-        }
-        if msgspec.structs.replace(old, **known) == old:
-            return old
-    return msgspec.structs.replace(new, **fields)
+    elif fields.get("values") and not base.values:
+        fields["type"] = type_of_new_template(key[2], base.type)
+    return fields
+
+
+def _removes_attribute(item: Collection[str] | None, name: str) -> bool:
+    """Return whether an item of the metadata removes an attribute for which it has no text."""
+    # A schema and a template are protections, so only an item that names them removes them.
+    return item is not None and (name not in ("schema", "values") or name in item)
+
+
+def _is_equal_as_reported(server: Server, old: Config, fields: dict[str, Any]) -> bool:
+    """Compare with another kind of server. A field that it does not report would differ after every apply."""
+    if fields.get("values"):
+        return False  # it has no templates, and ``_add_values`` says so
+    ignored = set(_list_unreported(server))
+    if split_tags(fields.get("tags", old.tags)) == split_tags(old.tags):
+        ignored.add("tags")
+    return all(getattr(old, name) == value for name, value in fields.items() if name not in ignored)
+
+
+def _list_unreported(server: Server) -> tuple[str, ...]:
+    if server.is_rnacos:
+        return "type", *ATTRIBUTES
+    return _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
 
 
 async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     """Check the new contents against their types and schemas. Return the errors, and what could not be checked."""
-    errors, warnings, subjects = [], [], []
-    refilled = [Step(key, each, each.config) for key, each in plan.unchanged.items() if key in plan.values.finished]
-    for key, old, new, _ in (*plan.steps, *refilled):
-        if new is None or new.encrypted_data_key:
+    errors, warnings, subjects = list[str](), list[str](), list[schema.Subject]()
+    for key, old, new in _list_checked(plan):
+        errors += _find_leftovers(key, old, new)
+        if new.values and key not in plan.values.finished:  # it cannot be filled in, and the plan has the reason
             continue
-        for why, pattern in _LEFTOVERS.items():
-            if pattern.search(new.content) and not (old and pattern.search(old.config.content)):
-                errors.append(f"{'/'.join(key)} {why}")
-        if old is None and hiding.writes_mask("", new.content, new.type, key[2]):
-            errors.append(f"{'/'.join(key)} {_MASKED}")
-        if new.values and key not in plan.values.finished:  # the plan has the reason
-            continue
-        type, text = new.type if new.type in schema.TYPES else "", new.schema.strip()
-        content, mask = (plan.values.finished[key], hiding.MASK) if new.values else (new.content, "")
-        subject = schema.Subject(*key, type=type, schema=text, content=content.encode(), sets_schema=True, mask=mask)
-        if text and type not in schema.DOCUMENT_TYPES and old and old.config.type in schema.DOCUMENT_TYPES:
-            errors.append(f"{key[0]}: {schema.build_refusal(subject, schema.ValidationResult.EVADED, new.type)}")
-        elif text and find_spec("jsonschema_rs") is None:
-            errors.append(f"{'/'.join(key)} has a schema: install nacos-core[schema] to check it")
-        elif subject.too_long or len(subject.content) > schema.TYPES.get(type, schema.CONTENT_BYTES_MAX):
-            warnings.append(f"{'/'.join(key)} is too long to be checked as {type}")
-        elif type or text:
+        subject = _build_subject(plan, key, new)
+        if error := _explain_unchecked_schema(subject, old, new):
+            errors.append(error)
+        elif _is_too_long(subject):
+            warnings.append(f"{'/'.join(key)} is too long to be checked as {subject.type}")
+        elif subject.type or subject.schema:
             subjects.append(subject)
     for subject, verdict, why in await find_invalid(subjects):
         found = warnings if verdict is schema.ValidationResult.UNKNOWN else errors
         found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
     return errors, warnings
+
+
+def _list_checked(plan: Plan) -> Iterator[tuple[Key, Config | None, Config]]:
+    """Yield the old and the new version of each readable content that clients will get, also through a value."""
+    refilled = [Step(key, each, each.config) for key, each in plan.unchanged.items() if key in plan.values.finished]
+    for step in (*plan.steps, *refilled):
+        if step.new is not None and not step.new.encrypted_data_key:
+            yield step.key, step.old and step.old.config, step.new
+
+
+def _find_leftovers(key: Key, old: Config | None, new: Config) -> Iterator[str]:
+    """Yield an error for each trace of Git or of masking that the old content did not have."""
+    for why, pattern in _LEFTOVERS.items():
+        if pattern.search(new.content) and not (old and pattern.search(old.content)):
+            yield f"{'/'.join(key)} {why}"
+    if old is None and hiding.writes_mask("", new.content, new.type, key[2]):  # ``find_losses`` checks the others
+        yield f"{'/'.join(key)} {_MASKED}"
+
+
+def _build_subject(plan: Plan, key: Key, new: Config) -> schema.Subject:
+    """Return what the validation gets. For a template that is the finished content, with masks for its secrets."""
+    content, mask = (plan.values.finished[key], hiding.MASK) if new.values else (new.content, "")
+    type = new.type if new.type in schema.TYPES else ""
+    return schema.Subject(
+        *key, type=type, schema=new.schema.strip(), content=content.encode(), sets_schema=True, mask=mask
+    )
+
+
+def _explain_unchecked_schema(subject: schema.Subject, old: Config | None, new: Config) -> str:
+    """Return the error for a schema that the new type would evade, or that cannot be checked here."""
+    if not subject.schema:
+        return ""
+    if subject.type not in schema.DOCUMENT_TYPES and old and old.type in schema.DOCUMENT_TYPES:
+        return f"{subject.namespace}: {schema.build_refusal(subject, schema.ValidationResult.EVADED, new.type)}"
+    if find_spec("jsonschema_rs") is None:
+        name = f"{subject.namespace}/{subject.group}/{subject.data_id}"
+        return f"{name} has a schema: install nacos-core[schema] to check it"
+    return ""
+
+
+def _is_too_long(subject: schema.Subject) -> bool:
+    return bool(subject.too_long) or len(subject.content) > schema.TYPES.get(subject.type, schema.CONTENT_BYTES_MAX)
 
 
 def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
@@ -394,16 +486,14 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
 def find_losses(plan: Plan, folder: SeedFolder) -> Iterator[str]:
     """Yield an error for each change that would destroy a secret, an encryption or a template."""
     for key, old, new, _ in plan.steps:
-        if new and new.values and "values" not in folder.items.get(key, {}) and not find_reference(new.content):
+        if new is None:
+            continue
+        if new.values and "values" not in folder.items.get(key, {}) and not find_reference(new.content):
             remedy = "`config export --folder` updates the file, and `values: false` in its item replaces the template"
             yield f"{'/'.join(key)} is a template on the server, but its file has no references: {remedy}"
-        if (
-            old
-            and new
-            and old.config.encrypted_data_key
-            and not new.encrypted_data_key
-            and key[2].startswith("cipher-")
-        ):
+        if old is None:
+            continue
+        if key[2].startswith("cipher-") and old.config.encrypted_data_key and not new.encrypted_data_key:
             yield f"{'/'.join(key)} is encrypted, and the folder has no encryptedDataKey for it"
-        elif old and new and hiding.writes_mask(old.config.content, new.content, new.type, key[2]):
+        elif hiding.writes_mask(old.config.content, new.content, new.type, key[2]):
             yield f"{'/'.join(key)} {_MASKED}"

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
@@ -144,27 +145,40 @@ async def fill_in(
     unchanged: Mapping[Key, Config],
 ) -> None:
     """Add the users of the changed values, the finished contents, and all references that would have no value."""
-    known = [each.key for each in plan.steps if each.old is not None and each.old.users_count]
-    for name, found in zip(known, await run_all(lambda name: values.read_value(admin, *name), known), strict=True):
-        plan.users[name] = [each for each in found.users if _stays(each, changed)]
-    plan.warnings += dict.fromkeys(describe_hidden(each for users in plan.users.values() for each in users))
-    refilled = {each.key for users in plan.users.values() for each in users if each.key in unchanged}
-    templates = {key: each for key, each in changed.items() if each and each.values}
-    templates |= {key: unchanged[key] for key in sorted(refilled) if unchanged[key].values}
+    await _add_present_users(admin, plan, changed)
+    templates = _list_templates(plan, changed, unchanged)
     previews = await run_all(lambda key: _preview(admin, plan, key[0], templates[key]), templates)
     missing = defaultdict[ValueKey, list[str]](list)
     for key, preview in zip(templates, previews, strict=True):
         for each in preview.references:
             if each.is_missing:
                 missing[each.namespace_id, each.name].append("/".join(key))
-            elif key in changed:
-                user = ValueUser(*key, release="", hidden_by=[])
-                plan.users[each.namespace_id, each.name].append(user)
+            elif key in changed:  # an unchanged template is among the present users
+                plan.users[each.namespace_id, each.name].append(ValueUser(*key, release="", hidden_by=[]))
         if preview.content is not None:
             plan.finished[key] = preview.content
-        elif not any(each.is_missing for each in preview.references):
+        elif not any(each.is_missing for each in preview.references):  # those get one error for each value, below
             plan.errors.append(f"{'/'.join(key)}: {preview.error}")
     plan.errors += _explain_missing(plan, folder, missing)
+
+
+async def _add_present_users(admin: AdminApi, plan: ValuePlan, changed: Mapping[Key, Config | None]) -> None:
+    """Add the templates that refer to a changed value now, and that the apply does not replace."""
+    used = [each.key for each in plan.steps if each.old is not None and each.old.users_count]
+    staying = []
+    for key, found in zip(used, await run_all(lambda key: values.read_value(admin, *key), used), strict=True):
+        plan.users[key] = [each for each in found.users if _stays(each, changed)]
+        staying += plan.users[key]
+    plan.warnings += dict.fromkeys(describe_hidden(staying))
+
+
+def _list_templates(
+    plan: ValuePlan, changed: Mapping[Key, Config | None], unchanged: Mapping[Key, Config]
+) -> dict[Key, Config]:
+    """Return the templates of the folder that get a new finished content: the changed ones, and users of the values."""
+    templates = {key: each for key, each in changed.items() if each and each.values}
+    user_keys = {each.key for each in chain.from_iterable(plan.users.values())}
+    return templates | {key: unchanged[key] for key in sorted(user_keys & unchanged.keys()) if unchanged[key].values}
 
 
 def _stays(user: ValueUser, changed: Mapping[Key, Config | None]) -> bool:
