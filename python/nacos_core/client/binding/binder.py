@@ -114,19 +114,27 @@ class Binder:
                 return self._bind_choice(entries, shape)
             case Parsed():
                 return self._bind_parsed(entries, shape.shape)
+        return self._bind_nested(entries, shape)
+
+    def _bind_nested(self, entries: list[Entry], shape: Record | Entries) -> object:
+        """Bind a class or a mapping."""
         children = [each for each in entries if not each.is_leaf]
-        leaves = [each for each in entries if each.is_leaf and not each.source.value.is_empty]
         if not children:
-            if leaves:
-                return self._converter.keep(self._read(self._choose(leaves)))
-            return {} if any(each.source.value.plain == {} for each in entries) else _UNSET
-        if not self._is_spring and all(_is_nested_item(each) for each in _last_document(children)):
-            return self._bind_free(children)  # for the refusal of the class
-        self._ignore(Note.MISFIT, leaves)
+            return self._bind_childless(entries)
+        if not self._is_spring and all(map(_is_nested_item, _last_document(children))):
+            return self._bind_free(children)  # a list, for the refusal of the class
+        if len(children) < len(entries):
+            self._ignore(Note.MISFIT, (each for each in entries if each.is_leaf))
         if isinstance(shape, Record):
             return self._bind_record(children, shape)
         values = self._bind_entries(children, shape)
         return values if values or not self._is_spring else _UNSET
+
+    def _bind_childless(self, leaves: list[Entry]) -> object:
+        """Bind single values in the place of a class or a mapping. The class accepts or refuses them."""
+        if filled := [each for each in leaves if not each.source.value.is_empty]:
+            return self._converter.keep(self._read(self._choose(filled)))
+        return {} if any(each.source.value.plain == {} for each in leaves) else _UNSET
 
     def _bind_single(self, entries: list[Entry], shapes: list[Single], is_nullable: bool = False) -> object:
         if len(entries) == 1 and entries[0].is_leaf and not entries[0].source.value.is_empty:  # the usual case
@@ -160,19 +168,25 @@ class Binder:
             self._ignore(Note.MISFIT, (each for each in entries if not _fits_list(each)))
         if not fitting:
             return _UNSET
-        last = _last_document(fitting)
-        if any(each.is_preferred for each in last):
-            self._ignore(Note.REPEATED, (each for each in last if not each.is_preferred))
-            last = [each for each in last if each.is_preferred]
-        if leaves := [each for each in last if each.is_leaf]:
-            self._ignore(Note.REPEATED, (each for each in last if not each.is_leaf))
-            items = self._split_commas(self._choose(leaves))
-        elif (items := _group_items(last)) is None:  # type: ignore[assignment]
-            name = _show(last[0].source.steps[: last[0].position])
-            raise InvalidSettings(f"the items of the list {name} must be numbered from [0] without a gap")
+        items = self._list_items(_last_document(fitting))  # a list is replaced as a whole
         shapes = shape.shapes
         values = [self._bind(each, shapes[min(index, len(shapes) - 1)]) for index, each in enumerate(items)]
         return [None if each is _UNSET else each for each in values]
+
+    def _list_items(self, entries: list[Entry]) -> list[list[Entry]]:
+        """Return the entries of each item, from one document. A value such as ``a,b`` wins over numbered items."""
+        if preferred := [each for each in entries if each.is_preferred]:
+            self._ignore(Note.REPEATED, (each for each in entries if not each.is_preferred))
+            entries = preferred
+        leaves, children = _separate_leaves(entries)
+        if leaves:
+            self._ignore(Note.REPEATED, children)
+            return self._split_commas(self._choose(leaves))
+        items = _group_items(children)
+        if items is None:
+            name = _show(children[0].source.steps[: children[0].position])
+            raise InvalidSettings(f"the items of the list {name} must be numbered from [0] without a gap")
+        return items
 
     def _split_commas(self, entry: Entry) -> list[list[Entry]]:
         value = self._read(entry)
@@ -187,27 +201,32 @@ class Binder:
         return [] if value.is_empty else [[entry._replace(source=entry.source._replace(value=each))] for each in values]
 
     def _bind_choice(self, entries: list[Entry], choice: Choice) -> object:
+        """Bind a union."""
         last = _last_document(entries)
-        entry = last[-1]
-        is_leaf = all(each.is_leaf for each in last) and entry.source.value.plain != {}
-        singles = [each for each in choice.shapes if isinstance(each, Single)]
-        if is_leaf and choice.is_nullable and entry.source.value.plain is None and not self._is_spring:
-            has_empty = any(map(is_text, singles)) or any(isinstance(each, Items) for each in choice.shapes)
-            if has_empty and not entry.source.value.text:
-                self._remark(Note.NULL, entry)
+        if choice.is_nullable and not self._is_spring and _is_null(last):
+            # Spring takes an empty value for an empty text or list. The word ``null`` leaves no doubt.
+            if not last[-1].source.value.text and any(map(_has_empty_form, choice.shapes)):
+                self._remark(Note.NULL, last[-1])
             return None
+        singles = [each for each in choice.shapes if isinstance(each, Single)]
         if len(singles) == len(choice.shapes):
             return self._bind_single(entries, singles, choice.is_nullable)
         if len(choice.shapes) == 1:
             return self._bind(entries, choice.shapes[0])
+        return self._bind_mixed(entries, choice, singles)
+
+    def _bind_mixed(self, entries: list[Entry], choice: Choice, singles: list[Single]) -> object:
+        """Bind a union of different structures, by the structure that the last document has."""
         if any(isinstance(each, Free | Parsed) for each in choice.shapes):
             return self._bind_free(entries)
-        lists = [each for each in choice.shapes if isinstance(each, Items)]
-        if is_leaf and singles and entry.source.value.plain != []:
+        last = _last_document(entries)
+        leaves, children = _separate_leaves(last)
+        is_value = not children and leaves[-1].source.value.plain != {}
+        if is_value and singles and leaves[-1].source.value.plain != []:
             return self._bind_single(last, singles, choice.is_nullable)
-        if is_leaf or any(each.step.is_item for each in last if not each.is_leaf):
-            return self._bind(entries, lists[0] if len(lists) == 1 else FREE)
-        return self._bind(entries, _merge([each for each in choice.shapes if isinstance(each, Record | Entries)]))
+        if is_value or any(each.step.is_item for each in children):
+            return self._bind(entries, _choose_list(choice))
+        return self._bind(entries, _merge(choice))
 
     def _bind_parsed(self, entries: list[Entry], shape: Shape) -> object:
         inner = shape.shapes[0] if isinstance(shape, Choice) and len(shape.shapes) == 1 else shape
@@ -222,28 +241,37 @@ class Binder:
 
     def _bind_record(self, entries: list[Entry], record: Record) -> object:
         self._budget.spend(2 * len(record.fields))
-        by_name = defaultdict(list)
-        for number, entry in enumerate(entries):
-            by_name[relax(entry.step.name)].append(number)
-        declared = {name for field in record.fields for name in field.names}
+        names = _NameIndex(entries, record)
         values: dict[Any, object] = {}
         taken: set[int] = set()
         for field in record.fields:
-            found: dict[int, Entry] = {}
-            for name in field.spellings:
-                for number in by_name.get(name.relaxed[0], ()):
-                    written = entries[number].step.name
-                    is_foreign = written in declared and written not in field.names and len(name.written) == 1
-                    if not is_foreign and (inner := self._follow(entries[number], name, name is field.spellings[0])):
-                        found.setdefault(number, inner)
-            taken.update(found)
-            if found and (value := self._bind([found[each] for each in sorted(found)], field.shape)) is not _UNSET:
-                values[field.names[0]] = value
-        others = [each for number, each in enumerate(entries) if number not in taken]
-        if others:
-            values = self._bind_others(others, record, declared - values.keys()) | values
-        is_implied = self._is_spring or all(each.step.key is None for each in entries)
-        return _UNSET if is_implied and not values else values
+            found = self._find_entries(field, names)
+            if found:
+                taken.update(found)
+                value = self._bind([found[number] for number in sorted(found)], field.shape)
+                if value is not _UNSET:
+                    values[field.names[0]] = value
+        if len(taken) < len(entries):
+            others = [each for number, each in enumerate(entries) if number not in taken]
+            values = self._bind_others(others, record, names.declared - values.keys()) | values
+        return values if values or self._is_written_out(entries) else _UNSET
+
+    def _find_entries(self, field: Field, names: "_NameIndex") -> dict[int, Entry]:
+        """Return the entries of a field behind its name, by their numbers in the index."""
+        found: dict[int, Entry] = {}
+        for name in field.spellings:
+            for number in names.numbers.get(name.relaxed[0], ()):
+                entry = names.entries[number]
+                written = entry.step.name
+                # A class may have both ``max_size`` and ``maxSize``. The exact name of one is no spelling of the other.
+                is_foreign = written in names.declared and written not in field.names and len(name.written) == 1
+                if not is_foreign and (inner := self._follow(entry, name, name is field.spellings[0])):
+                    found.setdefault(number, inner)
+        return found
+
+    def _is_written_out(self, entries: list[Entry]) -> bool:
+        """Return whether a class without values is created: its mapping is in the content, not only in dotted names."""
+        return not self._is_spring and any(each.step.key is not None for each in entries)
 
     def _bind_others(self, entries: list[Entry], record: Record, unset: set[str]) -> dict[Any, object]:
         """Deal with the names that are no fields."""
@@ -350,21 +378,20 @@ class Binder:
         """Bind without a type: mappings are merged, and any other value replaces those of earlier documents."""
         if len(entries) == 1 and entries[0].is_leaf:  # the usual case
             return self._converter.keep(self._read(entries[0]))
-        if self._is_spring and not all(each.is_leaf for each in entries):
-            entries = [each for each in entries if not each.is_leaf or each.source.value.plain is not None]
+        if self._is_spring:
+            entries = _drop_nulls_beside_children(entries)
         last = _last_document(entries)
         if not any(map(_is_in_mapping, last)):
-            children = [each for each in last if not each.is_leaf]
+            leaves, children = _separate_leaves(last)
             if not children:
-                return self._converter.keep(self._read(self._choose(last)))
-            if (items := _group_items(children)) is not None:
-                self._ignore(Note.REPEATED, (each for each in last if each.is_leaf))
+                return self._converter.keep(self._read(self._choose(leaves)))
+            items = _group_items(children)
+            if items is not None:  # numbers with a gap are keys of a mapping
+                self._ignore(Note.REPEATED, leaves)
                 return [self._bind_free(each) for each in items]
-        mappings = {each.document for each in entries if _is_in_mapping(each)} | {last[0].document}
-        replaced = max((each.document for each in entries if each.document not in mappings), default=-1)
-        entries = [each for each in entries if each.document > replaced]
-        self._ignore(Note.MISFIT, (each for each in entries if each.is_leaf))
-        return self._bind_entries([each for each in entries if not each.is_leaf], Entries(FREE, FREE))
+        leaves, children = _separate_leaves(_drop_replaced(entries))
+        self._ignore(Note.MISFIT, leaves)
+        return self._bind_entries(children, Entries(FREE, FREE))
 
     def _choose(self, leaves: list[Entry]) -> Entry:
         """Return the value that counts. As in Spring, that is the last one with the best or else the first spelling."""
@@ -410,6 +437,20 @@ class _Resolved(Scalar):
     """An item of a text whose placeholders are already resolved."""
 
 
+class _NameIndex:
+    """The entries of a class, with their next steps."""
+
+    __slots__ = ("declared", "entries", "numbers")
+
+    def __init__(self, entries: list[Entry], record: Record) -> None:
+        self.entries = entries
+        self.numbers: dict[str, list[int]] = defaultdict(list)
+        """The places in ``entries`` for each relaxed name."""
+        for number, entry in enumerate(entries):
+            self.numbers[relax(entry.step.name)].append(number)
+        self.declared = {name for field in record.fields for name in field.names}
+
+
 def _show(steps: tuple[Step, ...]) -> str:
     return join_steps(tuple(each._replace(name=show_name(each.name)) for each in steps))
 
@@ -417,6 +458,39 @@ def _show(steps: tuple[Step, ...]) -> str:
 def _last_document(entries: list[Entry]) -> list[Entry]:
     last = entries[-1].document
     return entries if entries[0].document == last else [each for each in entries if each.document == last]
+
+
+def _separate_leaves(entries: list[Entry]) -> tuple[list[Entry], list[Entry]]:
+    """Return the entries that have arrived, and those with further steps."""
+    leaves, children = [], []
+    for each in entries:
+        if each.is_leaf:
+            leaves.append(each)
+        else:
+            children.append(each)
+    return leaves, children
+
+
+def _drop_nulls_beside_children(entries: list[Entry]) -> list[Entry]:
+    """Leave out the empty values if there are names below them. In Spring, those do not replace a structure."""
+    if all(each.is_leaf for each in entries):
+        return entries
+    return [each for each in entries if not each.is_leaf or each.source.value.plain is not None]
+
+
+def _drop_replaced(entries: list[Entry]) -> list[Entry]:
+    """Return the entries of the last documents that are merged. One with a single value or a list ends the merging."""
+    mappings = {each.document for each in entries if _is_in_mapping(each)} | {entries[-1].document}
+    replaced = max((each.document for each in entries if each.document not in mappings), default=-1)
+    return [each for each in entries if each.document > replaced]
+
+
+def _is_null(entries: list[Entry]) -> bool:
+    return entries[-1].source.value.plain is None and all(each.is_leaf for each in entries)
+
+
+def _has_empty_form(shape: Shape) -> bool:
+    return isinstance(shape, Items) or (isinstance(shape, Single) and is_text(shape))
 
 
 def _fits_list(entry: Entry) -> bool:
@@ -457,14 +531,26 @@ def _simplify(shape: Shape) -> Shape:
     return shape
 
 
-def _merge(shapes: list[Record | Entries]) -> Shape:
-    """Return one shape for all members of a union: their library chooses among them."""
+def _choose_list(choice: Choice) -> Shape:
+    """Return the shape for the lists in a union. Among several, their library chooses."""
+    lists = [each for each in choice.shapes if isinstance(each, Items)]
+    return lists[0] if len(lists) == 1 else FREE
+
+
+def _merge(choice: Choice) -> Shape:
+    """Return one shape for the classes and mappings in a union: their library chooses among them."""
+    shapes = [each for each in choice.shapes if isinstance(each, Record | Entries)]
+    if len(shapes) == 1:
+        return shapes[0]
     records = [each for each in shapes if isinstance(each, Record)]
-    if len(shapes) == 1 or len(records) != len(shapes) or not shapes:
-        return shapes[0] if len(shapes) == 1 else FREE
+    return _merge_records(records) if records and len(records) == len(shapes) else FREE
+
+
+def _merge_records(records: list[Record]) -> Record:
     fields = defaultdict(list)
-    for field in (field for record in records for field in record.fields):
-        fields[tuple(field.names)].append(field.shape)
+    for record in records:
+        for field in record.fields:
+            fields[tuple(field.names)].append(field.shape)
     merged = Record([Field(list(names), unite(each)) for names, each in fields.items()])
     merged.others = "dropped" if all(each.others == "dropped" for each in records) else "shown"
     return merged

@@ -48,19 +48,10 @@ class Converter:
         if issubclass(kind, timedelta):
             return self._to_duration(value, given, warn)
         if kind is time:
-            return value.text if isinstance(given, int) and ":" in value.text else given  # 12:30 is a number in YAML
+            return _to_time(value, given)
         if kind.__name__ == "ByteSize":  # of pydantic
-            size = _parse_size(value.text)
-            if size is not None and not self._is_spring and value.text.strip()[-2].isalpha():
-                warn(Note.DECIMAL_SIZE)
-            return size if size is not None and self._is_spring else given
-        if value.plain is None and kind in (bool, int, float):
-            return None  # so that the refusal says "null"
-        parse = {bool: _parse_boolean, int: _parse_integer, float: _parse_float}.get(kind)
-        parsed = parse(value.spring.strip()) if parse is not None and isinstance(value.spring, str) else None
-        if parsed is None and parse is not None and isinstance(given, str):
-            return value.spring if isinstance(value.spring, float) else given  # 1e3 is a text for PyYAML
-        return given if parsed is None else parsed
+            return self._to_size(value, given, warn)
+        return _to_primitive(value, given, kind) if kind in _PARSERS else given
 
     def convert_to_any(self, value: Scalar, shapes: list[Single], warn: Callable[[Note], None]) -> object:
         """Return a value for a union. It keeps its type if the union has that."""
@@ -93,6 +84,18 @@ class Converter:
                 warn(Note.BLANKS)
         return value.spring_text if self._is_spring else value.text
 
+    def _to_size(self, value: Scalar, given: object, warn: Callable[[Note], None]) -> object:
+        """Convert for pydantic, which takes ``KB`` as 1000 bytes. ``B`` means the same to Spring."""
+        size = _parse_size(value.text)
+        if size is None:
+            return given
+        if self._is_spring:
+            return size
+        has_prefix = value.text.strip()[-2].isalpha()
+        if has_prefix:
+            warn(Note.DECIMAL_SIZE)
+        return given
+
     def _to_duration(self, value: Scalar, given: object, warn: Callable[[Note], None]) -> object:
         text = value.spring_text.strip()
         is_bare = _FLOAT.fullmatch(text) is not None and text[-1].isdigit()
@@ -114,6 +117,22 @@ def is_text(shape: Single) -> bool:
     """Return whether a type takes the text of a value."""
     is_textual = issubclass(shape.kind, str | PurePath) or shape.kind.__name__ == "SecretStr"
     return is_textual and not issubclass(shape.kind, Enum)
+
+
+def _to_time(value: Scalar, given: object) -> object:
+    return value.text if isinstance(given, int) and ":" in value.text else given  # 12:30 is a number in YAML
+
+
+def _to_primitive(value: Scalar, given: object, kind: type) -> object:
+    """Return a value for a ``bool``, an ``int`` or a ``float``."""
+    if value.plain is None:
+        return None  # so that the refusal says "null"
+    if isinstance(value.spring, str):
+        parsed = _PARSERS[kind](value.spring.strip())
+        return given if parsed is None else parsed
+    if isinstance(given, str) and isinstance(value.spring, float):  # 1e3 is a text for PyYAML
+        return value.spring
+    return given
 
 
 def _fits_number(value: object, kind: type) -> bool:
@@ -140,6 +159,9 @@ def _parse_float(text: str) -> float | None:
 def _parse_size(text: str) -> int | None:
     found = _AMOUNT.fullmatch(text.strip())
     return int(found[1]) * _BYTES[found[2]] if found and found[2] in _BYTES else None
+
+
+_PARSERS: Final[dict[type, Callable[[str], object]]] = {bool: _parse_boolean, int: _parse_integer, float: _parse_float}
 
 
 def _choose_literal(value: Scalar, given: object, choices: tuple[object, ...]) -> object:

@@ -142,12 +142,16 @@ class Shapes:
         if origin is Annotated:
             return _apply_metadata(self._describe(arguments[0], variables), arguments[1:])
         if origin is Literal:
-            choices = tuple(each for each in arguments if each is not None)
-            return Choice([Single(object, choices)], None in arguments)
+            return _describe_literal(arguments)
         if getattr(origin, "_name", None) in _WRAPPERS and arguments:
             return self._describe(arguments[0], variables)
-        if hasattr(kind, "__supertype__"):
+        if hasattr(kind, "__supertype__"):  # a NewType
             return self._describe(kind.__supertype__)
+        return self._describe_generic(kind, variables)
+
+    def _describe_generic(self, kind: Any, variables: Mapping[object, Shape] | None) -> Shape:
+        """Describe a type whose arguments, if it has any, are types themselves."""
+        origin, arguments = get_origin(kind) or kind, get_args(kind)
         parts = [self._describe(each, variables) for each in arguments if each not in (NoneType, ...)]
         if origin in (Union, UnionType):
             return unite(parts, NoneType in arguments)
@@ -157,12 +161,7 @@ class Shapes:
             return FREE
         if _has_fields(origin):
             return self._describe_class(kind, origin, parts)
-        if issubclass(origin, Mapping):
-            return Entries(*parts) if len(parts) == 2 else Entries(FREE, FREE)
-        if issubclass(origin, Collection) and not issubclass(origin, str | bytes | bytearray | memoryview):
-            is_list = origin.__module__ in ("builtins", "collections", "collections.abc")
-            return Items(parts or [FREE]) if is_list else Single(origin) if hasattr(origin, "__members__") else FREE
-        return Single(origin)
+        return _describe_fieldless(origin, parts)
 
     def _describe_alias(self, alias: Any, parts: list[Shape]) -> Shape:
         if alias in self._known:  # it contains itself
@@ -187,28 +186,40 @@ class Shapes:
         self._records.append(record)
         variables = dict(zip(getattr(origin, "__parameters__", ()), parts, strict=False))
         if hasattr(origin, "__pydantic_validator__"):
-            record.fields = self._list_pydantic_fields(origin)
-            self.has_settings_class |= _is_settings_class(origin)
-            extra = _configure_pydantic(origin).get("extra")
-            is_default = _is_settings_class(origin) and extra == "forbid"  # the default of BaseSettings
-            record.others = "kept" if extra == "allow" else "dropped" if is_default else "shown"
+            self._fill_from_pydantic(record, origin)
         elif issubclass(origin, msgspec.Struct):
-            fields = msgspec.structs.fields(origin)
-            record.fields = [Field([each.encode_name], self._describe(each.type, variables)) for each in fields]
-            config = origin.__struct_config__
-            if config.tag_field is not None:
-                record.fields.append(Field([config.tag_field], Single(type(config.tag))))
-            record.others = "shown" if config.forbid_unknown_fields else "dropped"
+            self._fill_from_struct(record, origin, variables)
         else:
-            inherited = None if self._config is None else _configure_pydantic(origin) or self._config
-            for name, hint in _read_hints(origin):
-                shape = self._describe(hint, variables)
-                if inherited is None:
-                    record.fields.append(Field([name], shape))
-                else:
-                    record.fields += _name_field(name, _find_alias(origin, name, hint, inherited), shape, inherited)
-            record.others = "kept" if inherited and inherited.get("extra") == "allow" else "dropped"
+            self._fill_from_hints(record, origin, variables)
         return record
+
+    def _fill_from_pydantic(self, record: Record, model: Any) -> None:
+        record.fields = self._list_pydantic_fields(model)
+        self.has_settings_class |= _is_settings_class(model)
+        extra = _configure_pydantic(model).get("extra")
+        if extra == "allow":
+            record.others = "kept"
+        elif extra == "forbid" and _is_settings_class(model):  # the default of BaseSettings, so nobody has chosen it
+            record.others = "dropped"
+        else:
+            record.others = "shown"
+
+    def _fill_from_struct(self, record: Record, struct: Any, variables: Mapping[object, Shape]) -> None:
+        fields, config = msgspec.structs.fields(struct), struct.__struct_config__
+        record.fields = [Field([each.encode_name], self._describe(each.type, variables)) for each in fields]
+        if config.tag_field is not None:
+            record.fields.append(Field([config.tag_field], Single(type(config.tag))))
+        record.others = "shown" if config.forbid_unknown_fields else "dropped"
+
+    def _fill_from_hints(self, record: Record, kind: Any, variables: Mapping[object, Shape]) -> None:
+        inherited = None if self._config is None else _configure_pydantic(kind) or self._config
+        for name, hint in _read_hints(kind):
+            shape = self._describe(hint, variables)
+            if inherited is None:
+                record.fields.append(Field([name], shape))
+            else:
+                record.fields += _name_field(name, _find_alias(kind, name, hint, inherited), shape, inherited)
+        record.others = "kept" if inherited and inherited.get("extra") == "allow" else "dropped"
 
     def _list_pydantic_fields(self, model: Any) -> list[Field]:
         config, decorators = _configure_pydantic(model), model.__pydantic_decorators__
@@ -233,6 +244,23 @@ def unite(shapes: Iterable[Shape], is_nullable: bool = False) -> Choice:
         united.shapes += inner.shapes
         united.is_nullable |= inner.is_nullable
     return united
+
+
+def _describe_literal(arguments: tuple[object, ...]) -> Shape:
+    choices = tuple(each for each in arguments if each is not None)
+    return Choice([Single(object, choices)], None in arguments)
+
+
+def _describe_fieldless(kind: type, parts: list[Shape]) -> Shape:
+    """Describe a mapping, a collection or a single value. ``parts`` are the shapes of its arguments."""
+    if issubclass(kind, Mapping):
+        return Entries(*parts) if len(parts) == 2 else Entries(FREE, FREE)
+    if not issubclass(kind, Collection) or issubclass(kind, str | bytes | bytearray | memoryview):
+        return Single(kind)
+    if kind.__module__ in ("builtins", "collections", "collections.abc"):
+        return Items(parts or [FREE])
+    # A ``Flag`` is a collection of its members. Any other collection, such as a named tuple, is left to its library.
+    return Single(kind) if hasattr(kind, "__members__") else FREE
 
 
 def _name_field(name: str, alias: Any, shape: Shape, config: Mapping[str, Any]) -> list[Field]:
