@@ -17,8 +17,9 @@ import trio.testing
 
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
+from nacos_core.features.rollouts.state import Rollouts
 from support.distro_nodes import NAMES, Nodes, play
-from support.rollout_reasons import check_answer
+from support.rollout_reasons import check_answer, check_stored
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -200,6 +201,7 @@ class Fleet:
         found = (await self.do("GET", "cs/rollout/list"))[0]
         for each in (found, *found["evidence"]["checks"]):
             check_answer(each)
+        check_stored(self.nodes[next(filter(self.is_ready, NAMES))].state_machine[Rollouts])
         return found
 
     async def until(self, step: int = 99) -> dict:

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import msgspec
 
-from nacos_core.features.change_store.reasons import StoredReason
+from nacos_core.features.change_store.reasons import Reason, StoredReason
+from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.rollouts.stored_reasons import list_parts
 
 TABLE = Path(__file__).parents[2] / "console" / "src" / "views" / "rollouts" / "reasons.ts"
@@ -30,3 +31,10 @@ def check_answer(answer: dict) -> None:
     """Check the reason in an answer of the API, and that its codes are those of its text."""
     check_translated(answer["reason"])
     assert answer["reasonParts"] == msgspec.to_builtins(list_parts(answer["reason"]))
+
+
+def check_stored(rollouts: Rollouts) -> None:
+    """Fail if a cluster of this version has stored a reason whose codes would have to be found by matching."""
+    for rollout in rollouts:
+        for reason in (rollout.reason, *(each.reason for each in rollouts.find_evidence(rollout).verdicts)):
+            assert isinstance(reason, Reason) or not reason, f"a reason is stored without codes: {reason}"
