@@ -1,7 +1,7 @@
 """Content of a backup, loaded into stores of its own: counts, names, and single configurations."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import IO, Final
 
 from nacos_core._core import ConfigSearch, ConfigView, DataKeys, Hub
@@ -52,38 +52,26 @@ class BackupContent:
 
     def names(self, kind: str) -> Iterator[str]:
         """Yield the names of one of ``KINDS``."""
-        state = self._state
-        match kind:
-            case "configurations":
-                yield from map("/".join, self._config_keys())
-            case "gray-releases":
-                yield from self._grays()
-            case "values":
-                yield from sorted(each.reference for each in state[Values])
-            case "services":
-                yield from map("/".join, sorted(self._service_keys()))
-            case "persistent-instances":
-                yield from self._instances()
-            case "mcp-servers":
-                yield from self._mcp_servers()
-            case "ai-resources":
-                yield from sorted("/".join(each.key) for each in state[Resources] if each.kind != "mcp")
-            case "namespaces":
-                yield from (each.namespace for each in state[Namespaces])
-            case "quotas":
-                yield from ("/".join(filter(None, (each.namespace, each.group))) for each in state[Quotas])
-            case "users":
-                yield from state[Accounts].users()
-            case "roles":
-                yield from sorted({role for role, _ in state[Accounts].bindings()})
-            case "permissions":
-                yield from (f"{each.role} {each.resource} {each.action}" for each in state[Accounts].permissions())
-            case "access-tokens":
-                yield from (each.name for each in state[Accounts].tokens)
-            case "locks":
-                yield from (each.key for each in state[Locks] if each.expires_ms > self._created_ms)
-            case _:
-                raise ValueError(f"unknown kind {kind!r}")
+        accounts = self._state[Accounts]
+        listers: dict[str, Callable[[], Iterable[str]]] = {
+            "configurations": lambda: map("/".join, self._config_keys()),
+            "gray-releases": self._grays,
+            "values": lambda: sorted(each.reference for each in self._state[Values]),
+            "services": lambda: map("/".join, sorted(self._service_keys())),
+            "persistent-instances": self._instances,
+            "mcp-servers": self._mcp_servers,
+            "ai-resources": self._ai_resources,
+            "namespaces": lambda: (each.namespace for each in self._state[Namespaces]),
+            "quotas": self._quotas,
+            "users": accounts.users,
+            "roles": lambda: sorted({role for role, _ in accounts.bindings()}),
+            "permissions": lambda: (f"{each.role} {each.resource} {each.action}" for each in accounts.permissions()),
+            "access-tokens": lambda: (each.name for each in accounts.tokens),
+            "locks": self._held_locks,
+        }
+        if kind not in listers:
+            raise ValueError(f"unknown kind {kind!r}")
+        yield from listers[kind]()
 
     def counts(self) -> dict[str, int]:
         """Return the number of items by kind, and the number of events in the history of configurations."""
@@ -141,3 +129,13 @@ class BackupContent:
         for namespace in ("public", *(each.namespace for each in self._state[Namespaces])):
             found |= {(namespace, name) for name, _ in self._state[McpIndex].entries(namespace)}
         yield from map("/".join, sorted(found))
+
+    def _ai_resources(self) -> list[str]:
+        return sorted("/".join(each.key) for each in self._state[Resources] if each.kind != "mcp")
+
+    def _quotas(self) -> Iterator[str]:
+        for each in self._state[Quotas]:
+            yield "/".join(filter(None, (each.namespace, each.group)))
+
+    def _held_locks(self) -> list[str]:
+        return [each.key for each in self._state[Locks] if each.expires_ms > self._created_ms]

@@ -199,15 +199,35 @@ class Writes:
         """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
         self._steps = sorted(steps, key=lambda step: list(STAGES).index(step.stage))
         for origin in get_args(Origin):
-            passed = [step for step in self._steps if origin in STAGES[step.stage]]
-            log: list[Handle] = [] if origin == "forwarded" else [self._append]
-            self._single[origin] = [step.handle for step in passed if step.handle] + log
-            self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
-            unchecked = [step.handle for step in passed if step.handle and not step.check_all]
-            self._after_bulk_checks[origin] = unchecked + log
+            self._lay_way(origin)
         self.receipts.warners = [step.warn for step in self._steps if step.warn]
+        self._collect_batch_checks()
+
+    def _lay_way(self, origin: Origin) -> None:
+        """Collect the steps that single writes and bulk writes of an origin pass."""
+        single: list[Handle] = []
+        bulk_checks: list[CheckAll] = []
+        after_bulk_checks: list[Handle] = []
+        for step in self._steps:
+            if origin not in STAGES[step.stage]:
+                continue
+            if step.handle:
+                single.append(step.handle)
+            if step.check_all:
+                bulk_checks.append(step.check_all)
+            elif step.handle:
+                after_bulk_checks.append(step.handle)
+        if origin != "forwarded":  # Raft appends those itself
+            single.append(self._append)
+            after_bulk_checks.append(self._append)
+        self._single[origin] = single
+        self._bulk_checks[origin] = bulk_checks
+        self._after_bulk_checks[origin] = after_bulk_checks
+
+    def _collect_batch_checks(self) -> None:
         of_requests = [step for step in self._steps if step.handle and "request" in STAGES[step.stage]]
-        if stages := [step.stage for step in of_requests if step.passes_batch is None]:
+        stages = [step.stage for step in of_requests if step.passes_batch is None]
+        if stages:
             _logger.warning("publications are slower, because a step lacks passes_batch: stages=%s", ",".join(stages))
         batch_checks = [step.passes_batch or passes_no_batch for step in of_requests]
         self.takes_batches = passes_no_batch not in batch_checks

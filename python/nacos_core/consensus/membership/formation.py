@@ -14,7 +14,7 @@ cluster: the others cannot reach it.
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
@@ -59,6 +59,14 @@ class AskToJoin:
 Decision: TypeAlias = Wait | Adopt | Follow | AskToJoin
 
 
+class _Known(NamedTuple):
+    """The configuration that one node knows."""
+
+    log_index: int
+    sender: str
+    configuration: Configuration
+
+
 def decide(
     own: Introduction,
     names: tuple[str, ...],
@@ -75,28 +83,10 @@ def decide(
         if other.node_id == own.node_id:
             return _wait_for_copies(own, other)
     current = _drop_replaced(introductions)
-    found = _of_cluster(own, [*names, *(name for name in current if name not in names)], current)
-    if found:
-        index, sender, newest = found[0]
-        if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
-            return Adopt(newest)
-        if newest.has_at(own.node_id, own.address, own.peer_port):
-            return Follow(newest)
-        if own.site and not all(member.peer_port for member in newest.members):
-            return Wait(f"waiting until the cluster of {sender} has stored the site and address of its first member")
-        is_confirmed = any(name in names or current[name].version >= ORDERED_ERAS_VERSION for _, name, _ in found)
-        if newest.takeovers and not is_confirmed:
-            return Wait(
-                f"waiting for a member at {', '.join(names)}: {sender} runs 0.4.0, and may be a retired machine "
-                "that has promoted itself. If it is a current member, name it in --join"
-            )
-        former = newest.at(own.address)
-        for other in introductions.values():
-            # A new node replaces the member at its address, but this one has only moved.
-            if former is not None and other.node_id == former.node_id and other.address != own.address:
-                return Wait(f"waiting until the cluster knows that node {other.node_id} has moved to {other.address}")
-        unaware = (name for _, name, known in found if not known.has_at(own.node_id, own.address, own.peer_port))
-        return AskToJoin(tuple(unaware), newest)
+    unlisted = [name for name in current if name not in names]
+    known = _of_cluster(own, [*names, *unlisted], current)
+    if known:
+        return _enter_cluster(own, names, introductions, known)
     if own.configuration is not None:
         return Wait(f"waiting for the other members of cluster {own.configuration.cluster_id}")
     if own.is_standby:
@@ -107,11 +97,72 @@ def decide(
     for name, introduction in introductions.items():
         if name not in current:
             return Wait(f"{name} belongs to a cluster that was replaced: join {introduction.replaced_by} instead")
-        if name in names and (introduction.site != own.site or introduction.is_standby):
-            theirs = f"is in the site {introduction.site}" if introduction.site else "has no --site, or is too old"
-            return Wait(f"{name} {theirs}: the first members need the same --site, and a standby joins them later")
-        if name in names and introduction.listed != own.listed:
-            return Wait(f"{name} was started with another list of members: {introduction.listed or 'none'}")
+        if name in names and (disagreement := _find_disagreement(own, name, introduction)):
+            return disagreement
+    return _begin_cluster(own, names, introductions, new_cluster_id)
+
+
+def _enter_cluster(
+    own: Introduction, names: tuple[str, ...], introductions: Mapping[str, Introduction], known: Sequence[_Known]
+) -> Decision:
+    """Decide for a node that has found its cluster. ``known`` begins with the newest configuration."""
+    index, sender, newest = known[0]
+    if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
+        return Adopt(newest)
+    if _has_node(newest, own):
+        return Follow(newest)
+    if own.site and not all(member.peer_port for member in newest.members):
+        return Wait(f"waiting until the cluster of {sender} has stored the site and address of its first member")
+    if newest.takeovers and not _is_era_confirmed(names, introductions, known):
+        return Wait(
+            f"waiting for a member at {', '.join(names)}: {sender} runs 0.4.0, and may be a retired machine "
+            "that has promoted itself. If it is a current member, name it in --join"
+        )
+    # A new node replaces the member at its address, which must not happen to a member that has only moved.
+    if moved := _find_moved(newest.at(own.address), introductions):
+        return Wait(f"waiting until the cluster knows that node {moved.node_id} has moved to {moved.address}")
+    unaware = [each.sender for each in known if not _has_node(each.configuration, own)]
+    return AskToJoin(tuple(unaware), newest)
+
+
+def _has_node(configuration: Configuration, node: Introduction) -> bool:
+    return configuration.has_at(node.node_id, node.address, node.peer_port)
+
+
+def _is_era_confirmed(
+    names: tuple[str, ...], introductions: Mapping[str, Introduction], known: Sequence[_Known]
+) -> bool:
+    """Return whether one of the senders was named by the operator, or is too new to promote itself."""
+    return any(each.sender in names or introductions[each.sender].version >= ORDERED_ERAS_VERSION for each in known)
+
+
+def _find_moved(member: Member | None, introductions: Mapping[str, Introduction]) -> Introduction | None:
+    """Return the introduction of a member that now runs at another address."""
+    if member is None:
+        return None
+    for other in introductions.values():
+        if other.node_id == member.node_id and other.address != member.address:
+            return other
+    return None
+
+
+def _find_disagreement(own: Introduction, name: str, other: Introduction) -> Wait | None:
+    """Return why two listed nodes cannot begin a cluster together, if their options differ."""
+    if other.site != own.site or other.is_standby:
+        theirs = f"is in the site {other.site}" if other.site else "has no --site, or is too old"
+        return Wait(f"{name} {theirs}: the first members need the same --site, and a standby joins them later")
+    if other.listed != own.listed:
+        return Wait(f"{name} was started with another list of members: {other.listed or 'none'}")
+    return None
+
+
+def _begin_cluster(
+    own: Introduction,
+    names: tuple[str, ...],
+    introductions: Mapping[str, Introduction],
+    new_cluster_id: Callable[[], str],
+) -> Decision:
+    """Create the first configuration, if this node is the first of the list and all others have answered."""
     missing = [name for name in names if name != own.address and name not in introductions]
     if missing:
         return Wait(f"waiting for {', '.join(missing)}")
@@ -146,10 +197,15 @@ def find_former_cluster(
 
     ``node_id`` and ``cluster_id`` are empty if the damage has hit them.
     """
-    known = [(each.configuration_index, each.configuration) for each in introductions.values() if each.configuration]
-    own = [each for each in known if (each[1].cluster_id == cluster_id if cluster_id else each[1].at(address))]
-    newest = max(own, key=lambda each: each[0], default=(0, None))[1]
-    return newest if newest is not None and (newest.find(node_id) or newest.at(address)) else None
+    known = []
+    for name, each in introductions.items():
+        found = each.configuration
+        if found and (found.cluster_id == cluster_id if cluster_id else found.at(address)):
+            known.append(_Known(each.configuration_index, name, found))
+    if not known:
+        return None
+    newest = max(known, key=lambda each: each.log_index).configuration
+    return newest if newest.find(node_id) or newest.at(address) else None
 
 
 def _drop_replaced(introductions: Mapping[str, Introduction]) -> dict[str, Introduction]:
@@ -169,17 +225,18 @@ def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:
     )
 
 
-def _of_cluster(
-    own: Introduction, names: Sequence[str], introductions: Mapping[str, Introduction]
-) -> list[tuple[int, str, Configuration]]:
-    """Return index, sender and configuration from each member of one cluster, newest first.
+def _of_cluster(own: Introduction, names: Sequence[str], introductions: Mapping[str, Introduction]) -> list[_Known]:
+    """Return the configurations that the members of one cluster know, the newest first.
 
     This is the cluster of the node, or else the first one found.
     """
-    found = [
-        (introduction.configuration_index, name, introduction.configuration)
-        for name in names
-        if (introduction := introductions.get(name)) is not None and introduction.configuration is not None
-    ]
-    of_cluster = [each for each in found if each[2].cluster_id == (own.configuration or found[0][2]).cluster_id]
-    return sorted(of_cluster, key=lambda each: each[0], reverse=True)
+    found = []
+    for name in names:
+        introduction = introductions.get(name)
+        if introduction is not None and introduction.configuration is not None:
+            found.append(_Known(introduction.configuration_index, name, introduction.configuration))
+    if not found:
+        return []
+    cluster_id = (own.configuration or found[0].configuration).cluster_id
+    of_cluster = [each for each in found if each.configuration.cluster_id == cluster_id]
+    return sorted(of_cluster, key=lambda each: each.log_index, reverse=True)

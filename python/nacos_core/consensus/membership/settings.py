@@ -31,42 +31,57 @@ def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) ->
     Raises:
         SettingsError: a setting is invalid or missing.
     """
-    if settings.standby and (settings.site is None or (settings.join, settings.cluster) == (None, None)):
-        raise SettingsError("--standby needs --site with the name of the standby, and --join with a running member")
+    _check_standby(settings)
     wants_peers = (settings.cluster, settings.join, settings.advertise, settings.peer_port, settings.site)
     if all(setting is None for setting in wants_peers):
         return None
     if settings.port is None and settings.advertise is None:
         raise SettingsError("a node without sockets needs ``advertise`` to have peers")
+    # A standby has the list of its own site, and joins the other site.
     if settings.cluster is not None and settings.join is not None and not settings.standby:
         raise SettingsError("--cluster creates a cluster and --join enters an existing one: give one of them")
-    if settings.cluster is not None:
-        listed = parse_members(settings.cluster)
-        names = {member.host for member in listed}
-        own = find_self(
-            listed,
-            host=next((host for host in settings.hosts if host in names), settings.hosts[0]),
-            port=settings.port,
-            advertise=settings.advertise,
-            peer_port=settings.peer_port,
-        )
-    else:
-        listed, own = (), _own(settings)
-    contact = None if settings.join is None else parse_member(settings.join)
-    if contact is not None and contact.name == own.name:
+    listed = () if settings.cluster is None else parse_members(settings.cluster)
+    own = _own(settings) if settings.cluster is None else _find_own_in_list(settings, listed)
+    contact = _parse_contact(settings, own)
+    members = [*listed, own] if contact is None else [*listed, own, contact]
+    _check_links(settings, members, may_span_machines=may_span_machines)
+    return ClusterSettings(own, listed, contact, settings.site or "", settings.standby)
+
+
+def _check_standby(settings: "Settings") -> None:
+    knows_a_member = settings.join is not None or settings.cluster is not None
+    if settings.standby and (settings.site is None or not knows_a_member):
+        raise SettingsError("--standby needs --site with the name of the standby, and --join with a running member")
+
+
+def _find_own_in_list(settings: "Settings", listed: tuple[Member, ...]) -> Member:
+    listed_hosts = {member.host for member in listed}
+    host = next((host for host in settings.hosts if host in listed_hosts), settings.hosts[0])
+    return find_self(listed, host=host, port=settings.port, advertise=settings.advertise, peer_port=settings.peer_port)
+
+
+def _parse_contact(settings: "Settings", own: Member) -> Member | None:
+    """Return the member of ``--join``."""
+    if settings.join is None:
+        return None
+    contact = parse_member(settings.join)
+    if contact.name == own.name:
         raise SettingsError(
             f"--join {settings.join} is this node itself: give the address of a member of the existing cluster"
         )
+    return contact
+
+
+def _check_links(settings: "Settings", members: list[Member], *, may_span_machines: bool) -> None:
+    """Raise ``SettingsError`` if these members must not be connected with these settings."""
     if settings.cluster_tls == "required" and settings.cluster_secret is None:
         raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
-    members = [*listed, own, *([] if contact is None else [contact])]
     if not may_span_machines and not all(is_loopback_host(member.host) for member in members):
         raise SettingsError(
             "a cluster of several Windows machines is not supported, because its durability is untested: run a single "
             "node, or run the members on Linux"
         )
     check_secret(members, settings.cluster_secret)
-    return ClusterSettings(own, listed, contact, settings.site or "", settings.standby)
 
 
 def raft_timing(settings: "Settings") -> Timing:

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Final
 
-from nacos_core.server.standing.troubles import Facts
+from nacos_core.server.standing.troubles import Facts, Peer, StandingReport
 from nacos_core.system.troubles import Trouble
 
 SETTLE_SECONDS_MAX: Final = 120.0
@@ -23,23 +23,45 @@ def why_unsettled(facts: Facts, missing_count: int) -> str:
     Args:
         missing_count: log entries that this member lacks, of those that the others had when it first reached them.
     """
+    if _awaits_other_site(facts):
+        return "the other site has not answered yet"
     reports = [each.report for each in facts.near if each.report is not None]
-    far = [each for each in facts.others if each.is_far and not (each.is_refused or each.has_left)]
-    if not facts.is_standby and not any(each.report for each in far) and not all(each.is_steady for each in far):
-        return "the other site has not answered yet"  # it may have been promoted meanwhile
     for peer in facts.near:
-        if not peer.is_reached:
-            if not peer.has_left and any(peer.node_id not in report.unreached for report in reports):
-                return f"this member does not reach {peer.address} yet, which other members reach"
-            if peer.is_linked and not peer.has_left and not peer.is_steady:
-                return f"{peer.address} has not answered yet"
-        elif peer.report is None:
-            if peer.can_report:
-                return f"{peer.address} has not answered yet"
-        elif facts.node_id in peer.report.unreached:
-            return f"{peer.address} does not reach this member yet"
+        reason = _why_not_confirmed(peer, facts.node_id) if peer.is_reached else _why_not_reached(peer, reports)
+        if reason:
+            return reason
     if not any(report.has_leader for report in reports):
+        return ""  # without a leader, waiting brings neither a vote nor changes
+    return _why_not_caught_up(facts, missing_count)
+
+
+def _awaits_other_site(facts: Facts) -> bool:
+    """Return whether a member of the primary site waits for the standby, which may have been promoted meanwhile."""
+    if facts.is_standby:
+        return False
+    far = [each for each in facts.others if each.is_far and not each.is_refused and not each.has_left]
+    return not any(each.report for each in far) and not all(each.is_steady for each in far)
+
+
+def _why_not_reached(peer: Peer, reports: Collection[StandingReport]) -> str:
+    """Return why a member that this one does not reach is worth waiting for; "" if it is down."""
+    if peer.has_left:
         return ""
+    if any(peer.node_id not in report.unreached for report in reports):
+        return f"this member does not reach {peer.address} yet, which other members reach"
+    if peer.is_linked and not peer.is_steady:
+        return f"{peer.address} has not answered yet"
+    return ""
+
+
+def _why_not_confirmed(peer: Peer, own_id: str) -> str:
+    """Return why the link to a reached member is not known to work in both directions; "" if it is."""
+    if peer.report is None:
+        return f"{peer.address} has not answered yet" if peer.can_report else ""
+    return f"{peer.address} does not reach this member yet" if own_id in peer.report.unreached else ""
+
+
+def _why_not_caught_up(facts: Facts, missing_count: int) -> str:
     if not facts.has_leader:
         return "this member does not know the leader yet"
     if not facts.is_voter and not facts.is_standby:

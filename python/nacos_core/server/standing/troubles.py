@@ -149,8 +149,12 @@ def find_troubles(facts: Facts) -> list[Trouble]:
 
 def own_troubles(facts: Facts) -> list[Trouble]:
     """Return the troubles that only this member can see. It reports them to the others."""
-    is_behind = facts.is_behind and facts.has_leader  # otherwise the missing leader is the trouble
-    return [*facts.reported, *([_DISK_FULL] if facts.is_disk_full else []), *([_BEHIND] if is_behind else [])]
+    found = list(facts.reported)
+    if facts.is_disk_full:
+        found.append(_DISK_FULL)
+    if facts.is_behind and facts.has_leader:  # otherwise the missing leader is the trouble
+        found.append(_BEHIND)
+    return found
 
 
 def makes_out_of_date(trouble: Trouble) -> bool:
@@ -214,45 +218,70 @@ def _troubles_of_sites(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]:
         yield Trouble("promotion_unfinished", text)
 
 
+class _Network:
+    """Which members run and which links between them are broken, from the reports of all members."""
+
+    def __init__(self, facts: Facts) -> None:
+        this = Peer(facts.node_id, facts.address, facts.is_voter, is_standby=facts.is_standby)
+        self.members = sorted((this, *facts.others), key=lambda each: each.address)
+        self._unreached = {each.node_id: each.report.unreached for each in facts.others if each.report is not None}
+        """By the id of a member: those that it does not reach."""
+        self.running = [each for each in self.members if each.is_reached or self._is_reached_by_another(each)]
+        self._unreached[this.node_id] = tuple(each.node_id for each in facts.others if not each.is_reached)
+        self.broken_links = [pair for pair in combinations(self.running, 2) if self._is_broken(*pair)]
+
+    def _is_reached_by_another(self, member: Peer) -> bool:
+        # Until the member is steady, a report may be older than its failure.
+        return member.is_steady and any(member.node_id not in ids for ids in self._unreached.values())
+
+    def _is_broken(self, one: Peer, other: Peer) -> bool:
+        return one.is_steady and other.is_steady and (self._misses(one, other) or self._misses(other, one))
+
+    def _misses(self, one: Peer, other: Peer) -> bool:
+        return other.node_id in self._unreached.get(one.node_id, ())
+
+
 def _troubles_of_members(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]:
-    this = Peer(facts.node_id, facts.address, facts.is_voter, is_standby=facts.is_standby)
-    members = sorted((this, *facts.others), key=lambda each: each.address)
-    unreached = {each.node_id: each.report.unreached for each in facts.others if each.report is not None}
-    running = [
-        each
-        for each in members
-        if each.is_reached or (each.is_steady and any(each.node_id not in ids for ids in unreached.values()))
-    ]
-    unreached[this.node_id] = tuple(each.node_id for each in facts.others if not each.is_reached)
-    broken = [
-        (one, other)
-        for one, other in combinations(running, 2)
-        if one.is_steady and other.is_steady
-        if other.node_id in unreached.get(one.node_id, ()) or one.node_id in unreached.get(other.node_id, ())
-    ]
-    for each in members:
+    network = _Network(facts)
+    for each in network.members:
         if each.is_far and is_cut_off:
-            continue
-        if each not in running:
+            continue  # one trouble stands for the whole site
+        if each not in network.running:
             text = f"member {each.address} does not answer: start it, repair the network to it, or remove it"
             yield Trouble("member_missing", text, (each.address,))
         elif not each.is_voter and not each.is_standby:
             text = f"member {each.address} has no vote: it gets one once it has caught up; if this lasts, read its log"
             yield Trouble("member_without_vote", text, (each.address,))
-    for one, other in broken:
+    for one, other in network.broken_links:
         text = f"members {one.address} and {other.address} do not reach each other: repair the network between them"
         yield Trouble("link_broken", text, (one.address, other.address))
     yield from _relay(facts)
-    reported = {each.address: each.report.troubles for each in facts.others if each.report is not None}
-    reported[this.address] = tuple(own_troubles(facts))
-    unfit = {address for address, troubles in reported.items() if any(it.kind in _STORING_NOTHING for it in troubles)}
-    voters = [each.node_id for each in running if each.is_voter and each.address not in unfit]
-    majority = sum(each.is_voter for each in members) // 2 + 1
-    links = {frozenset((one.node_id, other.node_id)) for one, other in broken}
-    is_fragile = any(not _can_elect([each for each in voters if each != lost], links, majority) for lost in voters)
-    is_single = sum(not each.is_standby for each in members) == 1  # with or without a standby, it has chosen no spare
-    if not is_single and is_fragile and _can_elect(voters, links, majority):
+    if _lacks_spare(network, _find_unfit(facts)):
         yield _NO_SPARE
+
+
+def _find_unfit(facts: Facts) -> set[str]:
+    """Return the addresses of the members that store nothing."""
+    reported = {each.address: each.report.troubles for each in facts.others if each.report is not None}
+    reported[facts.address] = tuple(own_troubles(facts))
+    unfit = set()
+    for address, troubles in reported.items():
+        if any(each.kind in _STORING_NOTHING for each in troubles):
+            unfit.add(address)
+    return unfit
+
+
+def _lacks_spare(network: _Network, unfit: Collection[str]) -> bool:
+    """Return whether the cluster can elect a leader now, but could not after the loss of one more voter."""
+    primary = [each for each in network.members if not each.is_standby]
+    if len(primary) == 1:
+        return False  # with or without a standby, its operator has chosen to have no spare
+    voters = {each.node_id for each in network.running if each.is_voter and each.address not in unfit}
+    majority = sum(each.is_voter for each in network.members) // 2 + 1
+    broken = {frozenset((one.node_id, other.node_id)) for one, other in network.broken_links}
+    if not _can_elect(voters, broken, majority):
+        return False
+    return any(not _can_elect(voters - {lost}, broken, majority) for lost in voters)
 
 
 def _relay(facts: Facts) -> Iterator[Trouble]:
