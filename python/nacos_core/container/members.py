@@ -3,12 +3,12 @@
 import hashlib
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from nacos_core.consensus.peers.addresses import Member, parse_member
 from nacos_core.container.authentication import IDENTITY, TOKEN
 from nacos_core.container.documents import read_lines
-from nacos_core.container.sources import Rank, Sources, existing
+from nacos_core.container.sources import Rank, Setting, Sources, existing
 from nacos_core.errors import SettingsError
 from nacos_core.options import parse_switch
 
@@ -18,6 +18,13 @@ _HARMLESS: Final = re.compile(r"nacos(coremember(meta|failaccesscnt)|memberchang
 _ABOUT_MEMBERS: Final = re.compile(
     r"nacos(core)?(member|cluster|peer|replica|seed|nodes|join|servers|serverlist|addressserver)|memberlist"
 )
+
+
+class _MemberList(NamedTuple):
+    """A setting or file that lists members."""
+
+    place: str
+    entries: list[str]
 
 
 def translate_members(
@@ -37,54 +44,102 @@ def translate_members(
     Raises:
         SettingsError: a cluster is asked for, but its members are unknown or do not include this container.
     """
+    # Reading a setting marks it as understood, so all are read before any decision.
     own_name = sources.first("nacos.server.ip") or sources.first("nacos.inetutils.ip-address")
-    lists = [(place, entries) for place, text in _lists(sources) if (entries := text.replace(",", " ").split())]
-    signs = list(_signs_of_cluster(sources))
+    lists = _read_lists(sources)
+    signs = [*_signs_in_modes(sources), *_signs_in_lookups(sources), *_signs_of_images(sources)]
     lookup = _other_lookup(sources, has_list=bool(lists))
-    sources.matching(_HARMLESS)
-    unknown = [str(each) for each in sources.matching(_ABOUT_MEMBERS) if each.text]
+    unknown = _find_unknown(sources)
     if standalone := _standalone(sources):
-        if ignored := [*(place for place, _ in lists), *unknown]:
-            notes.append(f"{', '.join(ignored)}: ignored, because {standalone} asks for a single node")
+        _note_ignored([each.place for each in lists] + unknown, standalone, notes)
         return {}
     if unknown:
         raise SettingsError(
             f"{', '.join(unknown)}: unknown setting about members. Correct or remove it: NACOS_SERVERS lists them"
         )
-    joins_without_list = "JOIN" in own and not (lists and is_standby(own.get("STANDBY")))
-    if "NACOS_CORE_CLUSTER" in sources.environment or joins_without_list or ("CLUSTER" in own and not lists):
+    if _has_own_membership(sources, own, has_list=bool(lists)):
         return {}
     if lookup:
         raise SettingsError(f"{lookup}: this server asks no address server. List the members in NACOS_SERVERS instead")
     if not lists:
-        if signs:
-            raise SettingsError(
-                f"a cluster is asked for by {', '.join(signs)}, but no members are listed, so each node would have its "
-                "own data. List all members in NACOS_SERVERS or use the Helm chart (docs/guides/kubernetes.md); "
-                "MODE=standalone starts a single node"
-            )
+        _check_no_cluster_is_meant(signs)
         return {}
-    (source, entries), *others = lists
-    notes += [f"{place}: ignored, {source} lists the members" for place, other in others if {*other} != {*entries}]
-    members = list(dict.fromkeys(_parse(entry, port, source) for entry in entries))
-    if len(members) == 1 and _has_replicas(sources):
-        raise SettingsError(f"{source} lists one member, but NACOS_REPLICAS asks for more: list all members")
+
+    members = _choose_members(sources, lists, port, notes)
     chosen = {"CLUSTER": ",".join(map(str, members))}
-    if own_name is None:
-        place, found = "this container", [each for each in members if is_own_host(each.host)]
-    else:
-        host = _parse(sources.value(own_name), port, str(own_name)).host
-        place, found = f"{own_name}={host}", [each for each in members if each.host == host]
-    found = found if len(found) <= 1 else [each for each in found if str(each.port) == port]
+    identity, found = _find_self(sources, own_name, members, port, is_own_host)
     if len(found) == 1:
         chosen["ADVERTISE"] = found[0].name
     elif "ADVERTISE" not in own:
         raise SettingsError(
-            f"{source}: {len(found)} of the members {chosen['CLUSTER']} are {place}; exactly one must be"
+            f"{lists[0].place}: {len(found)} of the members {chosen['CLUSTER']} are {identity}; exactly one must be"
         )
-    if not {"CLUSTER_SECRET", "CLUSTER_SECRET_FILE"} & own.keys():
+    if own.keys().isdisjoint(("CLUSTER_SECRET", "CLUSTER_SECRET_FILE")):
         chosen["CLUSTER_SECRET"] = _derive_secret(sources, has_authentication=has_authentication)
     return chosen
+
+
+def _read_lists(sources: Sources) -> list[_MemberList]:
+    """Return the lists that have members, in the order of their precedence."""
+    found = [_MemberList(place, text.replace(",", " ").split()) for place, text in _lists(sources)]
+    return [each for each in found if each.entries]
+
+
+def _find_unknown(sources: Sources) -> list[str]:
+    """Return the settings that seem to concern members, and that nothing has read so far."""
+    sources.matching(_HARMLESS)
+    return [str(each) for each in sources.matching(_ABOUT_MEMBERS) if each.text]
+
+
+def _note_ignored(places: list[str], standalone: str, notes: list[str]) -> None:
+    if places:
+        notes.append(f"{', '.join(places)}: ignored, because {standalone} asks for a single node")
+
+
+def _has_own_membership(sources: Sources, own: Mapping[str, str], *, has_list: bool) -> bool:
+    """Return whether the settings of this server decide on its members, instead of those for Nacos."""
+    if "NACOS_CORE_CLUSTER" in sources.environment:
+        return True
+    if not has_list:
+        return "JOIN" in own or "CLUSTER" in own
+    return "JOIN" in own and not is_standby(own.get("STANDBY"))
+
+
+def _check_no_cluster_is_meant(signs: list[str]) -> None:
+    if signs:
+        raise SettingsError(
+            f"a cluster is asked for by {', '.join(signs)}, but no members are listed, so each node would have its "
+            "own data. List all members in NACOS_SERVERS or use the Helm chart (docs/guides/kubernetes.md); "
+            "MODE=standalone starts a single node"
+        )
+
+
+def _choose_members(sources: Sources, lists: list[_MemberList], port: str, notes: list[str]) -> list[Member]:
+    """Return the members of the first list, and note the other lists that differ from it."""
+    first, *others = lists
+    for other in others:
+        if set(other.entries) != set(first.entries):
+            notes.append(f"{other.place}: ignored, {first.place} lists the members")
+    members = list(dict.fromkeys(_parse(entry, port, first.place) for entry in first.entries))
+    if len(members) == 1 and _has_replicas(sources):
+        raise SettingsError(f"{first.place} lists one member, but NACOS_REPLICAS asks for more: list all members")
+    return members
+
+
+def _find_self(
+    sources: Sources, own_name: Setting | None, members: list[Member], port: str, is_own_host: Callable[[str], bool]
+) -> tuple[str, list[Member]]:
+    """Return how this container was identified, for an error, and the members that it may be."""
+    if own_name is None:
+        identity = "this container"
+        found = [each for each in members if is_own_host(each.host)]
+    else:
+        host = _parse(sources.value(own_name), port, str(own_name)).host
+        identity = f"{own_name}={host}"
+        found = [each for each in members if each.host == host]
+    if len(found) > 1:  # several members share this host
+        found = [each for each in found if str(each.port) == port]
+    return identity, found
 
 
 def is_standby(switch: str | None) -> bool:
@@ -119,9 +174,9 @@ def _lists(sources: Sources) -> Iterator[tuple[str, str]]:
         yield str(each), sources.value(each)
 
 
-def _signs_of_cluster(sources: Sources) -> Iterator[str]:
-    environment = sources.environment
-    if environment.get("MODE", "").strip().lower() == "cluster":
+def _signs_in_modes(sources: Sources) -> Iterator[str]:
+    """Yield the settings that ask for a cluster by a mode, several addresses or a number of replicas."""
+    if sources.environment.get("MODE", "").strip().lower() == "cluster":
         yield "MODE=cluster"
     yield from (str(each) for each in sources.find("nacos.mode", "nacos.run.mode") if each.text.lower() == "cluster")
     # One address may be meant for clients that share the variables.
@@ -129,12 +184,22 @@ def _signs_of_cluster(sources: Sources) -> Iterator[str]:
     yield from (str(each) for each in sources.find("rnacos.raft.join.addr") if each.text)
     if _has_replicas(sources):
         yield "NACOS_REPLICAS"
+
+
+def _signs_in_lookups(sources: Sources) -> Iterator[str]:
+    """Yield the settings of Nacos that only the members of a cluster need."""
     yield from (str(each) for each in sources.find("nacos.standalone") if sources.value(each).lower() != "true")
     for name in ("embedded.storage", "nacos.core.member.lookup.type"):
         if (setting := sources.first(name)) and sources.value(setting).lower() != "false":
             yield str(setting)
     yield from (str(each) for each in sources.find("nacos.servers"))
-    yield from (name for name in ("CLUSTER_CONF",) if name in environment)
+
+
+def _signs_of_images(sources: Sources) -> Iterator[str]:
+    """Yield the variables and files with which images and charts of Nacos find the members."""
+    environment = sources.environment
+    if "CLUSTER_CONF" in environment:
+        yield "CLUSTER_CONF"
     has_peer_finder = "SERVICE_NAME" in environment and any(
         name in environment for name in ("DOMAIN_NAME", "POD_NAMESPACE", "PREFER_HOST_MODE")
     )
