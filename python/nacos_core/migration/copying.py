@@ -21,7 +21,7 @@ from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration.forecast import find_config_refusal
-from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options
+from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options, are_agreed
 from nacos_core.migration.report import Report
 from nacos_core.migration.source import Source, hidden_attributes
 from nacos_core.migration.state import Base, State
@@ -50,6 +50,13 @@ class _Plan(NamedTuple):
     changed: list[Config]
     agreed: dict[Key, Base]
     """Configurations that are equal on both sides."""
+
+
+class _Digests(NamedTuple):
+    """The present versions of a configuration on both sides."""
+
+    source: str
+    target: str
 
 
 class ConfigCopier:
@@ -164,29 +171,46 @@ class ConfigCopier:
             if isinstance(config, DecryptedConfig):
                 self._refuse(namespace, config.key, _DECRYPTED)
                 continue
-            key, base, present = config.key, known.get(config.key), current.get(config.key)
-            digest = self.digest(config)
+            base, present = known.get(config.key), current.get(config.key)
             if present is None:
-                is_removed = base is not None and (self._ledger is None or await self._ledger.was_removed(base))
-                if not is_removed or self._options.overwrites:
-                    plan.new.extend(self._admit(namespace, config, None))
-                elif not self._options.is_following:
-                    self._refuse(namespace, key, REMOVED_HERE)
+                plan.new.extend(await self._plan_creation(namespace, config, base))
                 continue
-            target_digest = self.digest(present)
-            if target_digest == digest or (base and (digest, target_digest) == base[:2]):
-                stamps = self._stamp(batch[key]), self._stamp(there.get(key))
-                plan.agreed[key] = Base.of_equal(digest, target_digest, base, *stamps)
-                if base is None and self._ledger is not None:
-                    self._ledger.notice_equal("configurations", namespace)
-                self._report.add("configurations", "equal", _name(namespace, key))
-            elif self._options.overwrites or (base and target_digest == base.target_digest):
-                # An attribute that the source does not tell stays as the target has it.
-                kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
-                plan.changed.extend(self._admit(namespace, msgspec.structs.replace(config, **kept), present))
-            elif not (self._options.is_following and base and digest == base.source_digest):
-                self._refuse(namespace, key, _explain_difference(config, present, base))
+            digests = _Digests(self.digest(config), self.digest(present))
+            if are_agreed(digests.source, digests.target, base):
+                stamps = self._stamp(batch[config.key]), self._stamp(there.get(config.key))
+                plan.agreed[config.key] = Base.of_equal(digests.source, digests.target, base, *stamps)
+                self._note_equal(namespace, config.key, base)
+            else:
+                plan.changed.extend(self._plan_change(namespace, config, present, base, digests))
         return plan
+
+    async def _plan_creation(self, namespace: str, config: Config, base: Base | None) -> list[Config]:
+        """Return a configuration that the target lacks; nothing if it was removed there."""
+        is_removed = base is not None and (self._ledger is None or await self._ledger.was_removed(base))
+        if not is_removed or self._options.overwrites:
+            return self._admit(namespace, config, None)
+        if not self._options.is_following:
+            self._refuse(namespace, config.key, REMOVED_HERE)
+        return []
+
+    def _note_equal(self, namespace: str, key: Key, base: Base | None) -> None:
+        if base is None and self._ledger is not None:
+            self._ledger.notice_equal("configurations", namespace)
+        self._report.add("configurations", "equal", _name(namespace, key))
+
+    def _plan_change(
+        self, namespace: str, config: Config, present: Config, base: Base | None, digests: _Digests
+    ) -> list[Config]:
+        """Return the version that replaces another one on the target; nothing if that one was changed there."""
+        is_target_unchanged = base is not None and digests.target == base.target_digest
+        if is_target_unchanged or self._options.overwrites:
+            # An attribute that the source does not tell stays as the target has it.
+            kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
+            return self._admit(namespace, msgspec.structs.replace(config, **kept), present)
+        is_source_unchanged = base is not None and digests.source == base.source_digest
+        if not (self._options.is_following and is_source_unchanged):
+            self._refuse(namespace, config.key, _explain_difference(config, present, base))
+        return []
 
     def _admit(self, namespace: str, config: Config, present: Config | None) -> list[Config]:
         """Return the configuration; nothing if its copy would be a template, or flatten one, without being asked."""

@@ -19,6 +19,8 @@ _WITHOUT_EFFECT: Final = frozenset(
     )
 )
 """Options that change neither the security of the connection nor the rows that are read."""
+_SWITCHES: Final = ("ssl", "usessl", "requiressl", "verifyservercertificate")
+"""Options of JDBC that choose the ``sslmode``."""
 _FILES: Final = {"sslrootcert": "sslrootcert", "sslca": "sslrootcert", "sslcert": "sslcert", "sslkey": "sslkey"}
 _OF_LIBPQ: Final = {
     name.replace("_", ""): name
@@ -62,31 +64,50 @@ def parse_address(url: str, user: str | None, password: str | None, ca_file: str
     if not name or not parts.hostname:
         raise SettingsError(f"{scheme}:// needs a host and a database, as in {scheme}://host/nacos")
     kind = SCHEMES[scheme]
-    pairs = [each.partition("=") for each in parts.query.split("&") if each]
-    given = {_plain(key): unquote(value) for key, _, value in pairs}
-    user = unquote(parts.username or "") or given.get("user") or user or "nacos"
-    password = unquote(parts.password or "") or given.get("password") or password or ""
-    known = _FILES | (_OF_LIBPQ if kind == POSTGRESQL else {})
-    options = {known[key]: value for key, value in given.items() if key in known}
-    if ca_file:
-        options["sslrootcert"] = ca_file
-    others = {"user", "password", "sslmode", "ssl", "usessl", "requiressl", "verifyservercertificate"}
-    others |= {"currentschema"} if kind == POSTGRESQL else set()
-    if unknown := [key for key, _, _ in pairs if _plain(key) not in {*known, *others, *_WITHOUT_EFFECT}]:
-        text = f"unknown option in the address of the database: {', '.join(unknown)}"
-        raise SettingsError(f"{text}. Remove it; sslmode and --source-ca-file set up TLS")
-    if mode := _read_mode(kind, given, options):
-        options["sslmode"] = mode
+    given = _read_query(kind, parts.query)
     return DatabaseAddress(
         kind,
         host=parts.hostname,
         port=port,
         name=name,
-        user=user,
-        password=password,
+        user=unquote(parts.username or "") or given.get("user") or user or "nacos",
+        password=unquote(parts.password or "") or given.get("password") or password or "",
         schema=given.get("currentschema", ""),
-        options=options,
+        options=_translate_options(kind, given, ca_file),
     )
+
+
+def _list_passed_options(kind: str) -> dict[str, str]:
+    """Return the options that go to the driver, with their names in libpq."""
+    return _FILES | _OF_LIBPQ if kind == POSTGRESQL else _FILES
+
+
+def _read_query(kind: str, query: str) -> dict[str, str]:
+    """Return the options of an address by their plain names. An unknown one is refused, as it may ask for TLS."""
+    known = {"user", "password", "sslmode", *_SWITCHES, *_list_passed_options(kind), *_WITHOUT_EFFECT}
+    if kind == POSTGRESQL:
+        known.add("currentschema")
+    given, unknown = {}, []
+    for pair in filter(None, query.split("&")):
+        name, _, value = pair.partition("=")
+        given[_plain(name)] = unquote(value)
+        if _plain(name) not in known:
+            unknown.append(name)
+    if unknown:
+        text = f"unknown option in the address of the database: {', '.join(unknown)}"
+        raise SettingsError(f"{text}. Remove it; sslmode and --source-ca-file set up TLS")
+    return given
+
+
+def _translate_options(kind: str, given: dict[str, str], ca_file: str | None) -> dict[str, str]:
+    """Return the options with the names and values of libpq."""
+    passed = _list_passed_options(kind)
+    options = {passed[name]: value for name, value in given.items() if name in passed}
+    if ca_file:
+        options["sslrootcert"] = ca_file
+    if mode := _read_mode(kind, given, options):
+        options["sslmode"] = mode
+    return options
 
 
 def _plain(name: str) -> str:
@@ -95,27 +116,41 @@ def _plain(name: str) -> str:
 
 def _read_mode(kind: str, given: dict[str, str], options: dict[str, str]) -> str:
     """Return the ``sslmode`` that the options ask for; an empty text for the default of the driver."""
-    flags = {}
-    for name in ("ssl", "usessl", "requiressl", "verifyservercertificate"):
-        if name in given:
-            if given[name].lower() not in ("true", "false", ""):
-                raise SettingsError(f"{name} must be true or false, got {given[name]!r}")
-            flags[name] = given[name].lower() != "false"
+    switches = _read_switches(given)
     has_authority, has_files = "sslrootcert" in options, not options.keys().isdisjoint(_FILES)
     if "sslmode" in given:
-        mode = _MODES.get(_plain(given["sslmode"]))
-        if mode is None:
-            raise SettingsError(
-                f"unknown sslmode {given['sslmode']!r}: use {', '.join(dict.fromkeys(_MODES.values()))}"
-            )
-    elif flags.get("ssl") is False or flags.get("usessl") is False:
-        mode = "disable"
-    elif has_authority or (kind == POSTGRESQL and flags.get("ssl")):
-        mode = "verify-full"
-    elif flags.get("verifyservercertificate"):
-        mode = "verify-ca"
+        mode = _parse_mode(given["sslmode"])
     else:
-        mode = "require" if any(flags.values()) or has_files else ""
+        mode = _infer_mode(kind, switches, has_authority=has_authority, has_files=has_files)
     if has_files and mode in ("disable", "prefer"):
         raise SettingsError(f"certificates are given, but the address does not require TLS (sslmode {mode})")
     return "verify-ca" if mode == "require" and has_authority else mode
+
+
+def _read_switches(given: dict[str, str]) -> dict[str, bool]:
+    """Return the given ones of ``_SWITCHES``. One without a value is on."""
+    switches = {}
+    for name in _SWITCHES:
+        if name in given:
+            if given[name].lower() not in ("true", "false", ""):
+                raise SettingsError(f"{name} must be true or false, got {given[name]!r}")
+            switches[name] = given[name].lower() != "false"
+    return switches
+
+
+def _parse_mode(text: str) -> str:
+    mode = _MODES.get(_plain(text))
+    if mode is None:
+        raise SettingsError(f"unknown sslmode {text!r}: use {', '.join(dict.fromkeys(_MODES.values()))}")
+    return mode
+
+
+def _infer_mode(kind: str, switches: dict[str, bool], *, has_authority: bool, has_files: bool) -> str:
+    """Return the mode of an address without ``sslmode``."""
+    if switches.get("ssl") is False or switches.get("usessl") is False:
+        return "disable"
+    if has_authority or (kind == POSTGRESQL and switches.get("ssl")):
+        return "verify-full"
+    if switches.get("verifyservercertificate"):
+        return "verify-ca"
+    return "require" if any(switches.values()) or has_files else ""

@@ -38,6 +38,13 @@ class Options(NamedTuple):
     """Copy templates as they are. Both servers have named values."""
 
 
+def are_agreed(source_digest: str, target_digest: str, base: Base | None) -> bool:
+    """Return whether both sides are equal, or both as the last run left them: a copy can differ from its original."""
+    if source_digest == target_digest:
+        return True
+    return base is not None and (source_digest, target_digest) == (base.source_digest, base.target_digest)
+
+
 class Ledger:
     """The decisions of one run."""
 
@@ -124,24 +131,37 @@ class Ledger:
             written: the digest on the target after ``write``, if it is not ``digest``.
         """
         base, is_free = self.see(item), is_free or self.options.overwrites
-        if present is not None and (present == digest or (base and (digest, present) == base[:2] and not is_free)):
+        if present is not None and are_agreed(digest, present, None if is_free else base):
             self.agree(item, digest, present)
             return "equal"
-        if present is None and await self.was_removed(base) and not self.options.overwrites:
-            result, reason = "refused", REMOVED_HERE
-        elif present is None and base is None and self._may_be_removed(item) and not self.options.overwrites:
-            result, reason = "refused", _MAYBE_REMOVED
-            self.state.put(item, UNKNOWN)
-        elif present is None or is_free or (base and present == base.target_digest):
-            result, reason = await self.attempt("new" if present is None else "changed", write)
+        if present is None:
+            result, reason = await self._create(item, base, write)
         else:
-            result, reason = "refused", CHANGED_HERE if base else DIFFERS
+            result, reason = await self._replace(present, base, write, is_free=is_free)
         if result != "refused":
             self.state.put(item, Base.of_copy(digest, written or digest, None if present is None else base))
         if (item.kind, result) == ("namespaces", "new"):
             self._created_namespaces.update(item.key)
         self.report.add(item.kind, result, item.name, reason)
         return result
+
+    async def _create(self, item: Item, base: Base | None, write: LedgerWrite) -> tuple[str, str]:
+        """Write an object that the target lacks, unless it was removed there. See ``attempt``."""
+        # This comes first even with --overwrite, because it also forgets a target that was replaced.
+        is_removed = await self.was_removed(base)
+        if not self.options.overwrites:
+            if is_removed:
+                return "refused", REMOVED_HERE
+            if base is None and self._may_be_removed(item):
+                self.state.put(item, UNKNOWN)
+                return "refused", _MAYBE_REMOVED
+        return await self.attempt("new", write)
+
+    async def _replace(self, present: str, base: Base | None, write: LedgerWrite, *, is_free: bool) -> tuple[str, str]:
+        """Write over another version on the target, unless it was changed there. See ``attempt``."""
+        if is_free or (base is not None and present == base.target_digest):
+            return await self.attempt("changed", write)
+        return "refused", CHANGED_HERE if base else DIFFERS
 
     def agree(self, item: Item, digest: str, present: str) -> None:
         """Report an object as equal, and remember it."""

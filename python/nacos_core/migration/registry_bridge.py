@@ -34,6 +34,13 @@ _SETTLE_COUNT: Final = 12
 _OVERRIDDEN: Final = "its copy has attributes that an operator has set there, which stay: change the original instead"
 
 
+class _Spot(NamedTuple):
+    """The identity of an instance in a namespace."""
+
+    service: Key
+    place: Place
+
+
 class CopyEvent(NamedTuple):
     """A copy that was registered, removed or refused."""
 
@@ -67,12 +74,12 @@ class RegistryBridge:
         self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, CopyEvent], None], state: State
     ) -> None:
         self._servers, self._namespace, self._changed = servers, namespace, changed
-        self._copies: dict[Server, dict[tuple[Key, Place], Instance]] = {server: {} for server in servers}
+        self._copies: dict[Server, dict[_Spot, Instance]] = {server: {} for server in servers}
         self._listed: dict[Server, dict[Key, list[Instance]]] = {server: {} for server in servers}
-        self._refused: dict[Server, set[tuple[Key, Place]]] = {server: set() for server in servers}
+        self._refused: dict[Server, set[_Spot]] = {server: set() for server in servers}
         """Copies that a server has refused. Each comparison retries them, but reports them only once."""
         self._lost_since: dict[Server, float] = {}
-        self._sent: dict[Server, dict[tuple[Key, Place], _Sent]] = {server: {} for server in servers}
+        self._sent: dict[Server, dict[_Spot, _Sent]] = {server: {} for server in servers}
         self._states = {servers[1]: state, servers[0]: state.reversed()}
         self._lasting = {
             target: LastingInstances(source, target, namespace, self._states[target], partial(self._report, target))
@@ -93,7 +100,7 @@ class RegistryBridge:
         """Keep all copies alive."""
         for server, copies in self._copies.items():
 
-            async def send(item: tuple[tuple[Key, Place], Instance], server: Server = server) -> None:
+            async def send(item: tuple[_Spot, Instance], server: Server = server) -> None:
                 (key, _), instance = item
                 if instance.ephemeral:
                     await services.send_beat(server, self._namespace, key, instance)
@@ -113,51 +120,60 @@ class RegistryBridge:
         return side
 
     async def _copy(self, origin: _Side, other: _Side, source: Server, target: Server) -> None:
-        lasting, state = self._lasting[target], self._states[target]
-        await lasting.sync(self._unmarked(origin), self._unmarked(other))
-        wanted = {
-            (key, place): _mark(instance)
-            for key, instances in origin.own.items()
-            for place, instance in instances.items()
-            if instance.healthy and place not in other.own.get(key, ())
-            if instance.ephemeral or not lasting.is_paired(instance.item(self._namespace, key))
-        }
-        present = {
-            (key, place): instance
-            for key, instances in other.copies.items()
-            for place, instance in instances.items()
-            if instance.metadata[MARK] == OWN_MARK
-        }
-        sent = self._sent[target] = {item: each for item, each in self._sent[target].items() if item in wanted}
-        missing = [item for item, copy in wanted.items() if self._is_due(target, item, copy, present.get(item))]
-        refused: set[tuple[Key, Place]] = set()
+        """Make the copies on the target match the instances of the source."""
+        await self._lasting[target].sync(self._unmarked(origin), self._unmarked(other))
+        wanted, present = self._list_wanted(origin, other, target), _list_own_copies(other)
+        await self._add_missing(origin, wanted, present, target)
+        surplus = [item for item in present if item not in wanted]
+        if not surplus:
+            self._lost_since.pop(source, None)
+        elif not self._is_restart(source, len(surplus), len(present)):
+            await run_all(lambda item: self._remove(item, present[item], source, target), surplus)
+        # Surplus copies that were not removed still need beats.
+        self._copies[target] = wanted | {item: present[item] for item in surplus if item in self._copies[target]}
 
-        async def register(item: tuple[Key, Place]) -> None:
+    def _list_wanted(self, origin: _Side, other: _Side, target: Server) -> dict[_Spot, Instance]:
+        """Return the copies that the target should have: of the healthy instances that it does not have itself."""
+        wanted = {}
+        for key, instances in origin.own.items():
+            for place, instance in instances.items():
+                if not instance.healthy or place in other.own.get(key, ()):
+                    continue
+                if instance.ephemeral or not self._lasting[target].is_paired(instance.item(self._namespace, key)):
+                    wanted[_Spot(key, place)] = _mark(instance)
+        return wanted
+
+    async def _add_missing(
+        self, origin: _Side, wanted: dict[_Spot, Instance], present: dict[_Spot, Instance], target: Server
+    ) -> None:
+        self._sent[target] = {item: each for item, each in self._sent[target].items() if item in wanted}
+        missing = [item for item, copy in wanted.items() if self._is_due(target, item, copy, present.get(item))]
+        refused: set[_Spot] = set()
+
+        async def register(item: _Spot) -> None:
             try:
-                await services.register(target, self._namespace, item[0], wanted[item])
+                await services.register(target, self._namespace, item.service, wanted[item])
             except AccessDenied:
                 raise
             except ServerRefused as error:
                 refused.add(item)
                 if item not in self._refused[target]:
-                    self._changed(target, CopyEvent(True, item[0], wanted[item], str(error)))
+                    self._changed(target, CopyEvent(True, item.service, wanted[item], str(error)))
             else:
-                copy, last = wanted[item], sent.get(item)
-                if last is None or last.digest != copy.digest() or not last.waiting_count:
-                    sent[item] = _Sent(copy.digest())
-                    self._changed(target, CopyEvent(True, item[0], copy))
-                if not copy.ephemeral:  # a plain run removes it if the original is gone by then
-                    base = Base(origin.own[item[0]][item[1]].digest(), copy.digest(), "", MARKED, "target")
-                    state.put(copy.item(self._namespace, item[0]), base)
+                self._note_registered(target, item, origin.own[item.service][item.place], wanted[item])
 
         await run_all(register, missing)
         self._refused[target] = refused
-        surplus = [item for item in present if item not in wanted]
-        if surplus and not self._is_restart(source, len(surplus), len(present)):
-            await run_all(lambda item: self._remove(item, present[item], source, target), surplus)
-        self._copies[target] = wanted | {item: present[item] for item in surplus if item in self._copies[target]}
-        if not surplus:
-            self._lost_since.pop(source, None)
+
+    def _note_registered(self, target: Server, item: _Spot, original: Instance, copy: Instance) -> None:
+        """Report a registration, unless it only repeats one that the target does not list yet."""
+        last = self._sent[target].get(item)
+        if last is None or last.digest != copy.digest() or not last.waiting_count:
+            self._sent[target][item] = _Sent(copy.digest())
+            self._changed(target, CopyEvent(True, item.service, copy))
+        if not copy.ephemeral:  # a plain run removes it if the original is gone by then
+            base = Base(original.digest(), copy.digest(), "", MARKED, "target")
+            self._states[target].put(copy.item(self._namespace, item.service), base)
 
     def _unmarked(self, side: _Side) -> Listing:
         return {each.item(self._namespace, key): each for key, found in side.own.items() for each in found.values()}
@@ -165,7 +181,7 @@ class RegistryBridge:
     def _report(self, target: Server, item: Item, instance: Instance, is_added: bool, refusal: str) -> None:
         self._changed(target, CopyEvent(is_added, item.pair, instance, refusal))
 
-    def _is_due(self, target: Server, item: tuple[Key, Place], wanted: Instance, present: Instance | None) -> bool:
+    def _is_due(self, target: Server, item: _Spot, wanted: Instance, present: Instance | None) -> bool:
         """Return whether a copy needs a registration. One that cannot win against an operator is reported once."""
         digest, last = wanted.digest(), self._sent[target].get(item)
         if present is not None and present.digest() == digest:
@@ -175,7 +191,7 @@ class RegistryBridge:
             return True
         if present is not None and not last.waiting_count and not last.is_reported:
             last.is_reported = True
-            self._changed(target, CopyEvent(True, item[0], wanted, _OVERRIDDEN))
+            self._changed(target, CopyEvent(True, item.service, wanted, _OVERRIDDEN))
         last.waiting_count = max(last.waiting_count - 1, 0)
         return present is None
 
@@ -185,7 +201,7 @@ class RegistryBridge:
         since = self._lost_since.setdefault(source, anyio.current_time())
         return anyio.current_time() - since < _LOSS_SECONDS
 
-    async def _remove(self, item: tuple[Key, Place], copy: Instance, source: Server, target: Server) -> None:
+    async def _remove(self, item: _Spot, copy: Instance, source: Server, target: Server) -> None:
         """Remove a copy, unless its origin is still there and only a list that changed meanwhile lacked it."""
         key, place = item
         for each in await services.list_instances(source, self._namespace, key):
@@ -196,6 +212,16 @@ class RegistryBridge:
         if not copy.ephemeral and not self._lasting[target].is_paired(copy.item(self._namespace, key)):
             self._states[target].drop(copy.item(self._namespace, key))
         self._changed(target, CopyEvent(False, key, copy))
+
+
+def _list_own_copies(side: _Side) -> dict[_Spot, Instance]:
+    """Return the copies that a bridge of this program has made."""
+    found = {}
+    for key, instances in side.copies.items():
+        for place, instance in instances.items():
+            if instance.metadata[MARK] == OWN_MARK:
+                found[_Spot(key, place)] = instance
+    return found
 
 
 def _mark(instance: Instance) -> Instance:

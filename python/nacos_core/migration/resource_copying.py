@@ -4,10 +4,10 @@ Public MCP servers arrive as configurations, so they keep their ids. Only their 
 added here. The configurations in which Nacos stores everything else are not copied: every reader would see them.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from nacos_core.client.any_server.model import Item, Key, Remark, digest_of
 from nacos_core.client.any_server.server import Server, run_all
@@ -29,6 +29,7 @@ _AT_ONCE_COUNT: Final = 2
 """Resources whose files are in memory at a time."""
 _UNFINISHED: Final = "unfinished"
 """The digest of a resource while a run changes it. Released versions left the digests empty."""
+_NO_OWNER: Final = ("", "-")
 _NO_REGISTRY: Final = "the target is Nacos, an older version, or runs with --ai off"
 _CHANGED: Final = "the target has another one, which no run left so (--overwrite replaces it)"
 _NOTES: Final = {
@@ -36,6 +37,9 @@ _NOTES: Final = {
     "scope": "Nacos does not tell the scope of some AI resources: they are public (`ai set --scope private`)",
     "private": "private AI resources have no configurations for gateways, and grants of Nacos stay behind (`ai grant`)",
 }
+
+
+_Change: TypeAlias = Callable[[], Awaitable[object]]
 
 
 class ResourceCopier:
@@ -109,31 +113,36 @@ class ResourceCopier:
 
     async def _apply(self, namespace: str, copy: "_Copy") -> str:
         """Copy a resource if it differs and the target is as the last run left it. Return the result for the report."""
-        resource, before, options = copy.resource, copy.before, self._options
-        item, *versions = _items_of(namespace, resource)
+        before, options = copy.before, self._options
+        item, *versions = _items_of(namespace, copy.resource)
         base = self._state.find(item)
-        if base is None:
-            is_free = before is None
-        else:
-            is_free = base == Base("", "") or base.target_digest in (_UNFINISHED, digest_resource(before))
         is_different = await copy.run(is_trial=True)
-        if is_different and not is_free and not options.overwrites:
+        if is_different and not options.overwrites and not _is_as_left(before, base):
             raise ServerRefused(_CHANGED if before else REMOVED_HERE)
         kept = base if before else None
         if is_different and not options.is_dry_run:
-            self._state.put(item, Base.of_copy("", _UNFINISHED, kept))
-            keys: set[Key] = resource.storage() if resource.is_served else set()
-            await self._configs.rewrite(namespace, keys, partial(copy.run, is_trial=False))
+            await self._write(item, copy, kept)
         after = await copy.find()
-        result = "new" if before is None else "changed" if is_different or after != before else "equal"
+        result = _name_result(before, after, is_different=is_different)
         if after and not options.is_dry_run:
-            earlier = {each["version"] for each in before["versions"]} if before else set()
-            present = {each["version"] for each in after["versions"]}
-            for each in (each for each in versions if each.key[2] in present):
-                describe = Base.of_equal if each.key[2] in earlier else Base.of_copy
-                self._state.put(each, describe(digest_of(each.key), digest_of(each.key), self._state.find(each)))
+            self._remember_versions(versions, before, after)
             self._remember(item, kept, result, digest_resource(after))
         return result
+
+    async def _write(self, item: Item, copy: "_Copy", base: Base | None) -> None:
+        # This takes many requests. If the run ends in between, the next one must not take its work for an edit.
+        self._state.put(item, Base.of_copy("", _UNFINISHED, base))
+        keys: set[Key] = copy.resource.storage() if copy.resource.is_served else set()
+        await self._configs.rewrite(item.namespace, keys, partial(copy.run, is_trial=False))
+
+    def _remember_versions(self, versions: list[Item], before: Any, after: Any) -> None:
+        """Store which versions of the source the target has now, and whether this run has copied them."""
+        earlier, present = _list_statuses(before), _list_statuses(after)
+        for item in versions:
+            name, digest = item.key[2], digest_of(item.key)
+            if name in present:
+                describe = Base.of_equal if name in earlier else Base.of_copy
+                self._state.put(item, describe(digest, digest, self._state.find(item)))
 
     def _remember(self, item: Item, base: Base | None, result: str, digest: str) -> None:
         if result != "equal":
@@ -171,7 +180,7 @@ class _Copy:
     async def run(self, *, is_trial: bool) -> bool:
         """Return whether anything differs. Change it, unless this is a trial."""
         there, is_different, statuses = await self.find(), False, dict[str, str]()
-        present = {each["version"]: each["status"] for each in there["versions"]} if there else {}
+        present = _list_statuses(there)
         self.problems = [] if self.resource.versions else ["it has no versions"]
         for each in sorted(self.resource.versions, key=lambda each: self._status_of(each) == "draft"):
             try:
@@ -228,49 +237,102 @@ class _Copy:
 
     async def _settle(self, statuses: dict[str, str], is_trial: bool) -> bool:
         """Give the target the settings, then the statuses, then the labels. Return whether any differed."""
-        resource, request, there = self.resource, self._remote.request, await self._remote.request("GET")
-        scope = resource.scope or "PUBLIC"
-        if resource.scope is None and KINDS[resource.kind].default_scope == "PRIVATE":
-            self._note(_NOTES["scope"])
-        if resource.owner in ("", "-") and there["owner"]:  # made without a login, so everybody saw it
-            scope = "PUBLIC"
-        elif scope == "PRIVATE" and resource.grants is None:
-            self._note(_NOTES["private"])
-        wanted: dict[str, Any] = {
-            "description": resource.description or None,
-            "scope": scope,
-            "enabled": resource.enabled,
-        }
-        wanted |= {"owner": None if resource.owner in ("", "-") else resource.owner}
-        tags: dict[str, Any] = {} if resource.tags is None else {"tags": list(dict.fromkeys(resource.tags))}
-        labels = {label: name for label, name in resource.labels.items() if statuses.get(name, "draft") != "draft"}
-        if statuses.get(latest := labels.get("latest", "")) != "online":
-            labels.pop("latest", None)
-        present = {each["version"]: each["status"] for each in there["versions"]}
-        changes: list[Callable[[], Awaitable[object]]] = []
-        description = wanted.pop("description")
-        if settings := {name: value for name, value in {**wanted, **tags}.items() if value not in (None, there[name])}:
-            changes.append(partial(request, "PUT", **settings))
-        for name in sorted(statuses, key=lambda each: each != latest):
-            if present[name] == "draft" and statuses[name] == "offline":
-                changes.append(partial(request, "PUT", "/version", version=name, status="online", latest=False))
-            if present[name] != statuses[name]:
-                changes.append(partial(request, "PUT", "/version", version=name, status=statuses[name], latest=False))
-        if labels != {label: name for label, name in there["labels"].items() if label != "latest" or label in labels}:
-            changes.append(partial(request, "PUT", labels=labels))
-        if resource.grants is not None:
-            for user in sorted(resource.grants | there["grants"]):
-                if resource.grants.get(user) != there["grants"].get(user):
-                    changes.append(partial(self._remote.grant, user, resource.grants.get(user, "")))
+        there = await self._remote.request("GET")
+        labels = self._choose_labels(statuses)
+        changes = [
+            *self._plan_settings(there),
+            *self._plan_statuses(there, statuses, self._name_latest(statuses)),
+            *self._plan_labels(there, labels),
+            *self._plan_grants(there),
+        ]
         if not is_trial:
             for change in changes:
                 await change()
-        # By default, it is the one in the files of the latest version, which is known only now.
-        if description in (None, (there if is_trial else await request("GET"))["description"]):
+            # By default, the description is the one in the files of the latest version, which is known only now.
+            there = await self._remote.request("GET")
+        description = self.resource.description
+        if not description or description == there["description"]:
             return bool(changes)
         if not is_trial:
-            await request("PUT", description=description)
+            await self._remote.request("PUT", description=description)
         return True
+
+    def _choose_scope(self, there: Any) -> str:
+        resource = self.resource
+        scope = resource.scope or "PUBLIC"
+        if resource.scope is None and KINDS[resource.kind].default_scope == "PRIVATE":
+            self._note(_NOTES["scope"])
+        if resource.owner in _NO_OWNER and there["owner"]:  # made without a login, so everybody saw it
+            return "PUBLIC"
+        if scope == "PRIVATE" and resource.grants is None:
+            self._note(_NOTES["private"])
+        return scope
+
+    def _plan_settings(self, there: Any) -> Iterator[_Change]:
+        resource = self.resource
+        wanted: dict[str, Any] = {"scope": self._choose_scope(there), "enabled": resource.enabled}
+        if resource.owner not in _NO_OWNER:
+            wanted["owner"] = resource.owner
+        if resource.tags is not None:
+            wanted["tags"] = list(dict.fromkeys(resource.tags))
+        different = {name: value for name, value in wanted.items() if value not in (None, there[name])}
+        if different:
+            yield partial(self._remote.request, "PUT", **different)
+
+    def _name_latest(self, statuses: dict[str, str]) -> str:
+        """Return the version with the label ``latest``; empty if that is a draft or stays behind."""
+        name = self.resource.labels.get("latest", "")
+        return "" if statuses.get(name, "draft") == "draft" else name
+
+    def _plan_statuses(self, there: Any, statuses: dict[str, str], latest: str) -> Iterator[_Change]:
+        present = _list_statuses(there)
+        set_status = partial(self._remote.request, "PUT", "/version")
+        for name in sorted(statuses, key=lambda each: each != latest):  # the latest one first
+            if present[name] == "draft" and statuses[name] == "offline":  # a draft cannot go offline at once
+                yield partial(set_status, version=name, status="online", latest=False)
+            if present[name] != statuses[name]:
+                yield partial(set_status, version=name, status=statuses[name], latest=False)
+
+    def _choose_labels(self, statuses: dict[str, str]) -> dict[str, str]:
+        """Return the labels of the copied versions. A draft can have none, and the latest version must be online."""
+        labels = {label: name for label, name in self.resource.labels.items() if statuses.get(name, "draft") != "draft"}
+        if statuses.get(labels.get("latest", "")) != "online":
+            labels.pop("latest", None)
+        return labels
+
+    def _plan_labels(self, there: Any, labels: dict[str, str]) -> Iterator[_Change]:
+        present = dict(there["labels"])
+        if "latest" not in labels:  # the target has chosen one by itself
+            present.pop("latest", None)
+        if labels != present:
+            yield partial(self._remote.request, "PUT", labels=labels)
+
+    def _plan_grants(self, there: Any) -> Iterator[_Change]:
+        grants = self.resource.grants
+        if grants is None:
+            return
+        for user in sorted(grants | there["grants"]):
+            if grants.get(user) != there["grants"].get(user):
+                yield partial(self._remote.grant, user, grants.get(user, ""))
+
+
+def _list_statuses(found: Any) -> dict[str, str]:
+    """Return the status of each version of a resource on the target, which may be None."""
+    return {each["version"]: each["status"] for each in found["versions"]} if found else {}
+
+
+def _is_as_left(found: Any, base: Base | None) -> bool:
+    """Return whether a resource on the target, or its absence, is as the last run left it."""
+    if base is None:
+        return found is None
+    return base == Base("", "") or base.target_digest in (_UNFINISHED, digest_resource(found))
+
+
+def _name_result(before: Any, after: Any, *, is_different: bool) -> str:
+    if before is None:
+        return "new"
+    # The configurations of a public MCP server have arrived since ``before``, and may have changed it.
+    return "changed" if is_different or after != before else "equal"
 
 
 def _items_of(namespace: str, resource: Resource) -> list[Item]:

@@ -62,25 +62,34 @@ def read_rows(
 
 def _choose_tables(path: Path, script: Script, chosen: str) -> dict[str, Table]:
     """Return the tables of the database of Nacos."""
+    databases = _find_databases_of_nacos(script)
+    if not databases:
+        raise SettingsError(
+            f"{path} has no table of Nacos, such as {CONFIG_TABLE}: name a dump in SQL or an export archive"
+        )
+    listed = ", ".join(name or "one without a name" for name in databases)
+    if chosen and list(databases) != [""]:  # a dump that names no database fits any name
+        if chosen not in databases:
+            raise SettingsError(f"{path} has no tables of Nacos in the database {chosen}, but in {listed}")
+        return databases[chosen]
+    used = [tables for tables in databases.values() if _may_have_rows(tables)]
+    if len(used) > 1:
+        raise SettingsError(f"{path} has tables of Nacos in several databases: choose with --database among {listed}")
+    return used[0] if used else next(iter(databases.values()))
+
+
+def _find_databases_of_nacos(script: Script) -> dict[str, dict[str, Table]]:
+    """Return the tables by database. Databases without configurations count only if no other has any."""
     databases: dict[str, dict[str, Table]] = {}
     for place, table in script.session.tables.items():
         if not table.is_foreign():
             databases.setdefault(place.database, {})[place.table] = table
-    of_nacos = [name for name, tables in databases.items() if CONFIG_TABLE in tables]
-    of_nacos = of_nacos or [name for name, tables in databases.items() if _has_own_tables(tables)]
-    if not of_nacos:
-        raise SettingsError(
-            f"{path} has no table of Nacos, such as {CONFIG_TABLE}: name a dump in SQL or an export archive"
-        )
-    listed = ", ".join(name or "one without a name" for name in of_nacos)
-    if chosen:
-        if chosen not in of_nacos and of_nacos != [""]:
-            raise SettingsError(f"{path} has no tables of Nacos in the database {chosen}, but in {listed}")
-        return databases[chosen if chosen in of_nacos else ""]
-    used = [name for name in of_nacos if any(len(each) or each.problem for each in databases[name].values())]
-    if used[1:]:
-        raise SettingsError(f"{path} has tables of Nacos in several databases: choose with --database among {listed}")
-    return databases[(used or of_nacos)[0]]
+    with_configs = {name: tables for name, tables in databases.items() if CONFIG_TABLE in tables}
+    return with_configs or {name: tables for name, tables in databases.items() if _has_own_tables(tables)}
+
+
+def _may_have_rows(tables: Mapping[str, Table]) -> bool:
+    return any(len(each) or each.problem for each in tables.values())
 
 
 def _has_own_tables(tables: Mapping[str, Table]) -> bool:
