@@ -1,7 +1,7 @@
 """Requests with which clients report whether they have applied or rejected a version (docs/reference/delivery.md)."""
 
 import re
-from typing import Final
+from typing import Final, Literal, NamedTuple
 
 import msgspec
 import trio
@@ -108,22 +108,30 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
     call.answer(clientName=name)
 
 
+class _Input(NamedTuple):
+    """A configuration or a service that a file is made from, with the addresses that the program may have."""
+
+    kind: Literal["config", "naming"]
+    key: Key
+    addresses: list[str]
+
+
 def _report_file(call: GrpcCall, file: FileState, namespace: str, application: str) -> None:
     """Store the report on a file, if its client may read one of the inputs."""
     context, request = call.context, call.request
-    inputs = [(each.kind, (namespace, each.group, each.name), addresses) for each, addresses in file.inputs]
-    permitted = [(kind, key, addresses) for kind, key, addresses in inputs if passes(context, request, "r", kind, key)]
+    inputs = [_Input(each.kind, (namespace, each.group, each.name), addresses) for each, addresses in file.inputs]
+    permitted = [each for each in inputs if passes(context, request, "r", each.kind, each.key)]
     if not permitted:
-        kind, key = inputs[0][:2] if inputs else ("naming", (namespace, ANY, ANY))
-        check(context, request, "r", kind, key)
-    is_shown_as_rejection = file.problem == "rejected" and any(kind == "config" for kind, *_ in inputs)
+        named = inputs[0] if inputs else _Input("naming", (namespace, ANY, ANY), [])
+        check(context, request, "r", named.kind, named.key)
+    is_shown_as_rejection = file.problem == "rejected" and any(each.kind == "config" for each in inputs)
     report = FileReport(
         ip=_shorten(request.client_ip),
         name=_shorten(file.name, _PATH_CHARACTERS_MAX),
         application=application,
         client=request.connection_id,
         namespace=_shorten(namespace, _PATH_CHARACTERS_MAX),
-        addresses={key: f" {' '.join(addresses)} " for kind, key, addresses in permitted if kind == "naming"},
+        addresses={each.key: f" {' '.join(each.addresses)} " for each in permitted if each.kind == "naming"},
         is_known=file.is_known,
         # No client may delay the drains of services that it cannot read.
         has_all_inputs=file.has_all_inputs or not may(context, request, "r", "naming", (namespace, ANY, ANY)),

@@ -1,6 +1,7 @@
 """Coordinates a drain: the member that received the request asks all members until they confirm it."""
 
 from collections import Counter
+from collections.abc import Iterable, Mapping
 from math import inf
 from typing import Final
 
@@ -12,7 +13,7 @@ from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.commands import RegisterPersistent
 from nacos_core.features.naming.tasks.drain_files import add_files
 from nacos_core.features.naming.tasks.drain_member import DRAIN, Answer, Question, drains_of, identify
-from nacos_core.results.naming import DrainReport
+from nacos_core.results.naming import DrainReport, WaitingSubscriber
 from nacos_core.server.authorization import author_of
 from nacos_core.server.call import Call
 from nacos_core.server.response_styles import RequestError
@@ -155,36 +156,71 @@ class Drain:
 
     def _summarize(self) -> DrainReport:
         """Return the state of the drain after the last answers."""
-        answers = self._answers.values()
         report = DrainReport(problems=self._describe_missing(), missing_members=list(self._missing))
-        arrived = Counter(client for each in answers for client in each.arrived)
-        counted = {address for each in answers for address in each.acknowledged_by_udp}
-        report.acknowledged_count = len(counted)
         for member, answer in self._answers.items():
-            left = []
-            for subscriber in answer.left:
-                arrived[identify(subscriber)] -= 1
-                if arrived[identify(subscriber)] < 0:
-                    left.append(subscriber)
-            waiting = [each for each in answer.waiting if each.state != "udp" or (each.ip, each.port) not in counted]
-            counted.update((each.ip, each.port) for each in waiting if each.state == "udp")
-            report.acknowledged_count += answer.acknowledged_count - len(answer.acknowledged_by_udp)
-            report.waiting_count += answer.waiting_count - len(answer.waiting) + len(waiting) + len(left)
-            report.waiting += (msgspec.structs.replace(each, member=member) for each in (*waiting, *left))
             if answer.obstacle:
                 report.problems.append(f"member {member} {answer.obstacle}")
             elif answer.is_listed or answer.has_changed:
                 report.problems.append(f"member {member} still lists it")
-        if report.waiting_count:
-            report.problems.append(f"subscribers that have not acknowledged: {report.waiting_count}")
+        _add_subscribers(report, self._answers)
         add_files(report, {member: each.files for member, each in self._answers.items()})
         del report.waiting[NAMED_COUNT_MAX:]
-        report.warnings += (f"member {each} is down: its clients are taken to have moved" for each in self._vacated)
-        if lead_ms := max((each.lead_ms for each in answers), default=0):
-            report.warnings.append(_CLOCKS.format(lead_ms / 1000))
-        report.warnings += [_EMPTY_LIST] if any(each.has_empty_list for each in answers) else []
-        report.warnings += [_PROTECTED] if any(each.is_protected for each in answers) else []
+        report.warnings += self._list_warnings()
         return report
+
+    def _list_warnings(self) -> list[str]:
+        answers = self._answers.values()
+        warnings = [f"member {each} is down: its clients are taken to have moved" for each in self._vacated]
+        lead_ms = max((each.lead_ms for each in answers), default=0)
+        if lead_ms:
+            warnings.append(_CLOCKS.format(lead_ms / 1000))
+        if any(each.has_empty_list for each in answers):
+            warnings.append(_EMPTY_LIST)
+        if any(each.is_protected for each in answers):
+            warnings.append(_PROTECTED)
+        return warnings
 
     def _describe_missing(self) -> list[str]:
         return [f"member {address} {why}" for address, why in self._missing.items()]
+
+
+class _Subscribers:
+    """Recognizes the subscribers that appear in the answers of several members, so that each counts once."""
+
+    def __init__(self, answers: Iterable[Answer]) -> None:
+        self._arrived: Counter[tuple[str, str, str]] = Counter()
+        self.udp_addresses: set[tuple[str, int]] = set()
+        """Of the subscribers over UDP that are counted already. They poll any member, so several know them."""
+        for answer in answers:
+            self._arrived.update(answer.arrived)
+            self.udp_addresses.update(answer.acknowledged_by_udp)
+
+    def take_waiting(self, answer: Answer) -> list[WaitingSubscriber]:
+        """Return the waiting subscribers of a member, except those over UDP that are counted already."""
+        waiting = [it for it in answer.waiting if it.state != "udp" or (it.ip, it.port) not in self.udp_addresses]
+        self.udp_addresses.update((each.ip, each.port) for each in waiting if each.state == "udp")
+        return waiting
+
+    def take_left(self, answer: Answer) -> list[WaitingSubscriber]:
+        """Return the subscribers that have left a member, unless they have connected again and acknowledged."""
+        left = []
+        for subscriber in answer.left:
+            if self._arrived[identify(subscriber)] > 0:
+                self._arrived[identify(subscriber)] -= 1
+            else:
+                left.append(subscriber)
+        return left
+
+
+def _add_subscribers(report: DrainReport, by_member: Mapping[str, Answer]) -> None:
+    """Count the subscribers of all members, and name those that have not acknowledged."""
+    subscribers = _Subscribers(by_member.values())
+    report.acknowledged_count = len(subscribers.udp_addresses)
+    for member, answer in by_member.items():
+        report.acknowledged_count += answer.acknowledged_count - len(answer.acknowledged_by_udp)
+        named = subscribers.take_waiting(answer) + subscribers.take_left(answer)
+        unnamed_count = answer.waiting_count - len(answer.waiting)
+        report.waiting_count += len(named) + unnamed_count
+        report.waiting += (msgspec.structs.replace(each, member=member) for each in named)
+    if report.waiting_count:
+        report.problems.append(f"subscribers that have not acknowledged: {report.waiting_count}")

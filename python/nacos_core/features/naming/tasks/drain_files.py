@@ -1,7 +1,7 @@
 """The files of ``sync`` in a drain. Its client acknowledges a list before the program has the new file."""
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 import trio
@@ -36,17 +36,28 @@ def list_files(context: Context, service: Key, address: tuple[str, int]) -> list
     return found
 
 
+class _Reported(NamedTuple):
+    file: FollowedFile
+    member: str
+
+
+def _keep_latest(by_member: Mapping[str, list[FollowedFile]]) -> list[_Reported]:
+    """Return each file once. If its client has changed its member, the latest report counts."""
+    known: list[_Reported] = []
+    for member, files in by_member.items():
+        known += (_Reported(file, member) for file in files)
+    known.sort(key=lambda each: (each.file.is_connected, -each.file.unseen_seconds))
+    return list({(each.file.ip, each.file.name): each for each in known}.values())
+
+
+def _is_abandoned(file: FollowedFile) -> bool:
+    return not file.is_connected and file.unseen_seconds >= RESTART_SECONDS
+
+
 def add_files(report: DrainReport, by_member: Mapping[str, list[FollowedFile]]) -> None:
-    """Add the files that may still have the address. If a client has changed its member, the latest report counts."""
-    known = [(each, member) for member, files in by_member.items() for each in files]
-    known.sort(key=lambda pair: (pair[0].is_connected, -pair[0].unseen_seconds))
-    latest = {(each.ip, each.name): (each, member) for each, member in known}
-    holding = [(each, member) for each, member in latest.values() if each.may_have_address]
-    waiting = [
-        _describe(each, member)
-        for each, member in holding
-        if each.is_connected or each.unseen_seconds < RESTART_SECONDS
-    ]
+    """Add the files that may still have the address."""
+    holding = [each for each in _keep_latest(by_member) if each.file.may_have_address]
+    waiting = [_describe(*each) for each in holding if not _is_abandoned(each.file)]
     if len(waiting) < len(holding):
         report.warnings.append(_ABANDONED)
     if waiting:
