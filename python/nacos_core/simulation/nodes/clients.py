@@ -2,7 +2,7 @@
 
 from functools import partial
 from random import Random
-from typing import Final
+from typing import Final, NamedTuple
 
 import trio
 
@@ -127,41 +127,52 @@ def check_history(history: History, ledger: Ledger) -> None:
     Raises:
         Violation: a response contradicts the log.
     """
-    positions = ledger.positions
-    of_registers = [call for call in history.calls if call.kind in REGISTER_CALLS]
-    calls = [call for call in of_registers if not call.is_refused]
-    for call in of_registers:
-        if call.is_refused and call.value in ledger.publishes:
-            raise Violation(
-                "Refused Is Not Done", f"{call.kind} {call.key} {call.value} was refused, but it is in the log"
-            )
-        if call.returned_at is not None and call.value and call.value not in ledger.publishes:
-            raise Violation(
-                "Acknowledged Stays", f"{call.kind} {call.key} {call.value} was acknowledged, but it is not in the log"
-            )
-        if call.returned_at is not None and call.value and bool(call.result) != (call.value in positions):
-            raise Violation(
-                "Acknowledged Stays",
-                f"{call.kind} {call.key} {call.value}: the result {call.result} contradicts the log",
-            )
-    known: list[tuple[float, str, int]] = []
+    calls = [call for call in history.calls if call.kind in REGISTER_CALLS]
     for call in calls:
-        if call.returned_at is None:
+        _check_outcome(call, ledger)
+    observations = []
+    for call in calls:
+        if call.is_refused or call.returned_at is None:
             continue
-        position = _position(call, positions)
+        position = _position(call, ledger.positions)
         if position is not None:
-            known.append((call.returned_at, call.key, position))
-    for call in calls:
-        if call.returned_at is None:
-            continue
-        position = _position(call, positions)
-        known_position = max((at for time, key, at in known if key == call.key and time < call.called_at), default=0)
-        if position is not None and position < known_position:
-            raise Violation(
-                "Linearizability",
-                f"client {call.client} got entry {position} for a {call.kind} of {call.key} called at "
-                f"{call.called_at:.6f}, when entry {known_position} was known",
-            )
+            observations.append(_Observation(call, call.returned_at, position))
+    for each in observations:
+        _check_not_stale(each, observations)
+
+
+class _Observation(NamedTuple):
+    """A response, and the log position of its value."""
+
+    call: Call
+    returned_at: float
+    position: int
+
+
+def _check_outcome(call: Call, ledger: Ledger) -> None:
+    """Check that the log explains the response to a write."""
+    name = f"{call.kind} {call.key} {call.value}"
+    if call.is_refused and call.value in ledger.publishes:
+        raise Violation("Refused Is Not Done", f"{name} was refused, but it is in the log")
+    if call.returned_at is None or not call.value:
+        return
+    if call.value not in ledger.publishes:
+        raise Violation("Acknowledged Stays", f"{name} was acknowledged, but it is not in the log")
+    if bool(call.result) != (call.value in ledger.positions):
+        raise Violation("Acknowledged Stays", f"{name}: the result {call.result} contradicts the log")
+
+
+def _check_not_stale(observation: _Observation, observations: list[_Observation]) -> None:
+    """Check that no response before the start of a call had a later value of its key."""
+    call = observation.call
+    earlier = [each for each in observations if each.call.key == call.key and each.returned_at < call.called_at]
+    known_position = max((each.position for each in earlier), default=0)
+    if observation.position < known_position:
+        raise Violation(
+            "Linearizability",
+            f"client {call.client} got entry {observation.position} for a {call.kind} of {call.key} called at "
+            f"{call.called_at:.6f}, when entry {known_position} was known",
+        )
 
 
 def _position(call: Call, positions: dict[int, int]) -> int | None:

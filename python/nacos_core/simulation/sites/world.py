@@ -168,21 +168,35 @@ class SitesSimulation(Runner):
         site = self._standby()
         old, new = self._hosts[self._primary()], self._hosts[site]
         old_era = era_of(self._day.process_of(old[0]).log.last_term)
+        await self._cut_off_standby(new)
+        is_killed = self._rng.random() < 0.5
+        await self._harm_primary(old, is_killed=is_killed)
+        await self._force_promotion(site, new)
+        await trio.sleep(self._rng.uniform(0, 2))
+        await self._return_primary(old, old_era, is_killed=is_killed)
+
+    async def _cut_off_standby(self, new: list[Machine]) -> None:
+        """Cut the links between the sites, those of one member of the standby earlier than the others."""
         behind = self._rng.choice(new)
         self._day.cut([link for link in self._links() if behind.node_id in link])
         await trio.sleep(1)  # now the logs of the standby differ
         self._day.cut(self._links())
         await trio.sleep(self._rng.uniform(0.5, 2))
-        is_killed = self._rng.random() < 0.5
+
+    async def _harm_primary(self, old: list[Machine], *, is_killed: bool) -> None:
         self._count("lost primary" if is_killed else "cut off primary")
-        for host in old * is_killed:
-            self._day.kill(host)
+        if is_killed:
+            for host in old:
+                self._day.kill(host)
         if self._rng.random() < 0.3:
             self._count("damaged disk")
             self._machines.damage(self._rng.choice(old))
         await trio.sleep(2)  # until the longest election timeout, a member may still count on the leader
+
+    async def _force_promotion(self, site: str, new: list[Machine]) -> None:
+        """Promote the standby, and check that it takes writes and has all that any of its members had."""
         standby = [self._day.process_of(host) for host in new]
-        stored = [write.key for write in self._users.writes if any(has_key(each, write.key) for each in standby)]
+        stored = self._list_stored(standby)
         if self._rng.random() < 0.3:
             self._attempt(site, self._pick(site), is_forced=True)
         with trio.move_on_after(FORCED_SECONDS_MAX) as limit:
@@ -192,7 +206,17 @@ class SitesSimulation(Runner):
         if missing := [key for key in stored if not has_key(process, key)]:
             raise Violation("Newest Data Wins", f"{site} had {', '.join(missing)} before its promotion")
         await self._users.acquire(process)
-        await trio.sleep(self._rng.uniform(0, 2))
+
+    def _list_stored(self, processes: list[Process]) -> list[str]:
+        """Return the written keys that any of these members has."""
+        stored = []
+        for write in self._users.writes:
+            if any(has_key(each, write.key) for each in processes):
+                stored.append(write.key)
+        return stored
+
+    async def _return_primary(self, old: list[Machine], old_era: int, *, is_killed: bool) -> None:
+        """Let the old primary return, and check that it acknowledges no write once it has contact."""
         self._mend()
         for host in old:
             self._cluster.restart(host)
