@@ -24,7 +24,7 @@ from nacos_core.consensus.raft.pending_reads import PendingReads
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.read_index import ReadIndex
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import State
 from nacos_core.errors import NotReady
@@ -161,10 +161,10 @@ def slips(seed: int) -> Simulation:
 
 def forget_the_vote_at_restart(patch: pytest.MonkeyPatch) -> None:
     """Keep the term after a restart, but not the vote."""
-    original = Server.save_hard_state
+    original = RaftServer.save_hard_state
     votes: dict[int, tuple[int, str]] = {}
 
-    def forgetful(self: Server, term: int, voted_for: str) -> None:
+    def forgetful(self: RaftServer, term: int, voted_for: str) -> None:
         votes[id(self)] = (term, voted_for)
         if term > self.current_term:
             original(self, term, "")
@@ -174,36 +174,36 @@ def forget_the_vote_at_restart(patch: pytest.MonkeyPatch) -> None:
         term, voted_for = votes.get(id(server), (0, ""))
         return server.state.leader_id == "" and (term != server.current_term or voted_for in ("", sender_id))
 
-    def begin(self: Server, **given: Any) -> None:
+    def begin(self: RaftServer, **given: Any) -> None:
         votes.pop(id(self), None)
         begin_server(self, **given)
 
-    begin_server = Server.__init__
-    patch.setattr(Server, "__init__", begin)
-    patch.setattr(Server, "save_hard_state", forgetful)
+    begin_server = RaftServer.__init__
+    patch.setattr(RaftServer, "__init__", begin)
+    patch.setattr(RaftServer, "save_hard_state", forgetful)
     patch.setattr(Elections, "_is_vote_free", is_vote_free)
 
 
 def send_votes_before_they_are_durable(patch: pytest.MonkeyPatch) -> None:
-    def hasty(self: Server, to: str, message: Any, after_ticket: int = 0) -> None:
+    def hasty(self: RaftServer, to: str, message: Any, after_ticket: int = 0) -> None:
         self.effects.append(Send(to, message, after_ticket))
 
-    patch.setattr(Server, "send", hasty)
+    patch.setattr(RaftServer, "send", hasty)
 
 
 def vote_twice_in_a_term(patch: pytest.MonkeyPatch) -> None:
-    original = Server.save_hard_state
+    original = RaftServer.save_hard_state
 
-    def forgetful(self: Server, term: int, voted_for: str) -> None:
+    def forgetful(self: RaftServer, term: int, voted_for: str) -> None:
         if term > self.current_term:  # the log itself refuses another vote
             original(self, term, voted_for)
 
-    patch.setattr(Server, "save_hard_state", forgetful)
+    patch.setattr(RaftServer, "save_hard_state", forgetful)
     patch.setattr(Elections, "_is_vote_free", lambda self, sender_id: True)
 
 
 def vote_for_older_logs(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Server, "is_up_to_date", lambda self, last_log_index, last_log_term: True)
+    patch.setattr(RaftServer, "is_up_to_date", lambda self, last_log_index, last_log_term: True)
 
 
 def count_the_own_vote_at_once(patch: pytest.MonkeyPatch) -> None:
@@ -219,7 +219,7 @@ def count_the_own_vote_at_once(patch: pytest.MonkeyPatch) -> None:
 def raise_the_term_after_winning(patch: pytest.MonkeyPatch) -> None:
     original = Leader.__init__
 
-    def raising(self: Leader, server: Server, now: float) -> None:
+    def raising(self: Leader, server: RaftServer, now: float) -> None:
         server.save_hard_state(server.current_term + 1, server.state.node_id)
         original(self, server, now)
 
@@ -289,7 +289,7 @@ def commit_older_terms_by_counting(patch: pytest.MonkeyPatch) -> None:
 
 
 def commit_with_one_node_too_few(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Server, "majority", lambda self: max(1, len(self.voters) // 2))
+    patch.setattr(RaftServer, "majority", lambda self: max(1, len(self.voters) // 2))
 
 
 def heartbeats_with_every_commit(patch: pytest.MonkeyPatch) -> None:
@@ -311,14 +311,14 @@ def apply_beyond_the_commit(patch: pytest.MonkeyPatch) -> None:
 
 
 def count_learners(patch: pytest.MonkeyPatch) -> None:
-    original = Server._name_members
+    original = RaftServer._name_members
 
-    def generous(self: Server) -> None:
+    def generous(self: RaftServer) -> None:
         original(self)
         if self.state.configuration is not None:
             self.voters = self.state.configuration.node_ids
 
-    patch.setattr(Server, "_name_members", generous)
+    patch.setattr(RaftServer, "_name_members", generous)
 
 
 def change_members_at_any_time(patch: pytest.MonkeyPatch) -> None:
@@ -332,16 +332,16 @@ def members_count_once_committed(patch: pytest.MonkeyPatch) -> None:
 
 
 def members_stay_when_they_are_cut(patch: pytest.MonkeyPatch) -> None:
-    original = Server.take_configurations
+    original = RaftServer.take_configurations
 
-    def stubborn(self: Server, first_index: int) -> None:
+    def stubborn(self: RaftServer, first_index: int) -> None:
         before = [known for known in self.state.configurations if known[0] >= first_index]
         original(self, first_index)
         if before and self.state.configuration_index < before[-1][0] and not self.state.is_installing:
             self.state.configurations.append(before[-1])
             self.configuration_changed()
 
-    patch.setattr(Server, "take_configurations", stubborn)
+    patch.setattr(RaftServer, "take_configurations", stubborn)
 
 
 def ignore_who_is_alive(patch: pytest.MonkeyPatch) -> None:

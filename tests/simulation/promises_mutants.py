@@ -19,7 +19,7 @@ from nacos_core.consensus.raft import driver, snapshots
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.features.locks.acquisitions import Acquisitions
 from nacos_core.features.replicas.tasks import comparisons
 from nacos_core.replication.state_machine import StateMachine
@@ -133,7 +133,7 @@ def repeat_incarnations(patch: pytest.MonkeyPatch) -> None:
 
 
 def vote_with_old_folder(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Server, "remember_loss", lambda self, leader_id, index: None)
+    patch.setattr(RaftServer, "remember_loss", lambda self, leader_id, index: None)
 
 
 def forward_with_full_disk(patch: pytest.MonkeyPatch) -> None:

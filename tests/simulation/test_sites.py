@@ -12,7 +12,7 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.elections import Elections
 from nacos_core.consensus.raft.leader import Leader
 from nacos_core.consensus.raft.machine import Machine
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.sites.guard import EraGuard
 from nacos_core.features.backup import unmerged_api
@@ -93,7 +93,7 @@ def force_beside_a_leader(patch):
         "    if _leads_already(",
         "    return max(newest.ids_in(site))\n    if _leads_already(",
     )
-    patch.setattr(Server, "hears_leader", lambda self, now: False)
+    patch.setattr(RaftServer, "hears_leader", lambda self, now: False)
 
 
 def take_the_oldest_data(patch):
@@ -142,8 +142,8 @@ def trust_every_era(patch):
 
 
 def commit_alone_in_later_eras(patch):
-    majority = Server.majority
-    patch.setattr(Server, "majority", lambda self: 1 if eras.era_of(self.current_term) else majority(self))
+    majority = RaftServer.majority
+    patch.setattr(RaftServer, "majority", lambda self: 1 if eras.era_of(self.current_term) else majority(self))
 
 
 def forget_values(patch):

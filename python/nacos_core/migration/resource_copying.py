@@ -21,7 +21,15 @@ from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.inventory import list_held
 from nacos_core.migration.ledger import REMOVED_HERE, Ledger
 from nacos_core.migration.report import Report
-from nacos_core.migration.resources import KIND, UNREADABLE, VERSIONS, Resource, Version, digest_resource, find_resource
+from nacos_core.migration.resources import (
+    KIND,
+    UNREADABLE,
+    VERSIONS,
+    Resource,
+    ResourceVersion,
+    digest_resource,
+    find_resource,
+)
 from nacos_core.migration.source import RunningServer, Source
 from nacos_core.migration.state import Base
 
@@ -197,14 +205,14 @@ class _Copy:
             is_different |= await self._settle(statuses, is_trial)
         return is_different
 
-    def _status_of(self, version: Version) -> str:
+    def _status_of(self, version: ResourceVersion) -> str:
         if version.status in ("reviewing", "reviewed"):
             self._note(_NOTES["review"])
             return "draft"
         return version.status
 
     async def _compare(
-        self, version: Version, present: str | None, has_draft: bool
+        self, version: ResourceVersion, present: str | None, has_draft: bool
     ) -> Callable[[], Awaitable[None]] | None:
         """Return the change that gives the target the files of a version; None if it has them."""
         kind, status, name = KINDS[self.resource.kind], self._status_of(version), self.resource.name

@@ -22,7 +22,7 @@ from nacos_core.migration.resources import (
     UNREADABLE,
     Found,
     Resource,
-    Version,
+    ResourceVersion,
     mcp_keys,
     read_tags,
     refuse,
@@ -107,7 +107,7 @@ class ResourceTables:
             WHERE namespace_id = ? AND type = ? AND name = ? ORDER BY cast(id AS INTEGER), rowid"""
         for version, status, author, message, storage in self._select(query, kind, name):
             found.versions.append(
-                Version(
+                ResourceVersion(
                     version, status, partial(self._load, found, description or "", version, storage), author, message
                 )
             )
@@ -146,7 +146,7 @@ class ResourceTables:
             return {CARD: self._get([CARD_GROUP], [f"{data_id}-{version}"], "card").encode()}
 
         names = msgspec.convert([listed["name"], *(each["version"] for each in listed["versionDetails"])], list[str])
-        versions = [Version(each, "online", partial(load, each)) for each in names[1:]]
+        versions = [ResourceVersion(each, "online", partial(load, each)) for each in names[1:]]
         return Resource("agent", names[0], versions, {"latest": listed["latestPublishedVersion"]})
 
 

@@ -35,7 +35,7 @@ _ABSENT: Final = (20004, 50000, 50100)
 """Codes for an absent resource, MCP server and agent."""
 
 
-class Version(msgspec.Struct):
+class ResourceVersion(msgspec.Struct):
     """A version, whose files are loaded when they are needed."""
 
     name: str
@@ -50,7 +50,7 @@ class Resource(msgspec.Struct):
 
     kind: str
     name: str
-    versions: list[Version]
+    versions: list[ResourceVersion]
     labels: dict[str, str]
     description: str | None = None
     tags: list[str] | None = None
@@ -138,7 +138,9 @@ async def _load_own(server: Server, namespace: str) -> Found:
         except ServerRefused as error:
             return refuse(namespace, kind, name, error)
         versions = [
-            Version(each["version"], each["status"], partial(read, each["version"]), each["author"], each["message"])
+            ResourceVersion(
+                each["version"], each["status"], partial(read, each["version"]), each["author"], each["message"]
+            )
             for each in found["versions"]
         ]
         fields = ("labels", "description", "tags", "scope", "owner", "enabled", "grants")
@@ -213,7 +215,7 @@ class _Nacos:
             return {CARD: msgspec.json.encode(card | {"registrationType": item.get("registrationType")})}
 
         names = [each["version"] for each in item["versionDetails"]]
-        versions = [Version(each, "online", partial(read, each)) for each in names]
+        versions = [ResourceVersion(each, "online", partial(read, each)) for each in names]
         found = Resource("agent", name, versions, {"latest": item["latestPublishedVersion"]})
         if more := self._agents.pop(name, None):
             found.scope, found.owner, found.tags = more.get("scope"), more.get("owner"), read_tags(more.get("tags"))
@@ -278,9 +280,9 @@ class _Nacos:
         return found
 
 
-def _read_versions(items: list[Any], read: Callable[[str], Awaitable[Files]]) -> list[Version]:
+def _read_versions(items: list[Any], read: Callable[[str], Awaitable[Files]]) -> list[ResourceVersion]:
     return [
-        Version(
+        ResourceVersion(
             each["version"],
             each.get("status") or "online",
             partial(read, each["version"]),

@@ -4,7 +4,7 @@ from typing import Final
 
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.messages import NotMember, RequestVote, VoteResponse
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.state import Role
 
 LEADER_LOST_HEARTBEATS: Final = 3
@@ -16,7 +16,7 @@ TAKEOVER_SECONDS: Final = 5.0
 class Elections:
     """The election rules of followers and candidates. Methods that return a bool return whether this server has won."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: RaftServer) -> None:
         self._server = server
         self._term = 0
         """The term for which this server asks for votes."""

@@ -14,7 +14,7 @@ from nacos_core.consensus.raft.messages import (
     NotMember,
     SnapshotResponse,
 )
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.state import Role
 
 LONG_MESSAGE_SECONDS_MAX: Final = 300.0
@@ -24,7 +24,7 @@ LONG_MESSAGE_SECONDS_MAX: Final = 300.0
 class Follower:
     """The follower's part of a server. The caller has already checked the term of each message."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: RaftServer) -> None:
         self._server = server
         self._incoming = (0, 0, 0)
         """Term of the leader, then index and term of the snapshot that is being received. Snapshots of two leaders may

@@ -37,7 +37,7 @@ from nacos_core.consensus.raft.messages import (
 )
 from nacos_core.consensus.raft.progress import Progress, ProgressState
 from nacos_core.consensus.raft.read_index import ReadIndex
-from nacos_core.consensus.raft.server import NO_OP, Server
+from nacos_core.consensus.raft.server import NO_OP, RaftServer
 from nacos_core.consensus.raft.state import Role
 
 APPEND_BYTES_MAX: Final = 1024 * 1024
@@ -51,7 +51,7 @@ FAR_SECONDS: Final = 1.0
 class Leader:
     """The leader's part of a server. Each term that this server leads has its own instance."""
 
-    def __init__(self, server: Server, now: float) -> None:
+    def __init__(self, server: RaftServer, now: float) -> None:
         self._server = server
         state, log = server.state, server.log
         state.role, state.leader_id = Role.LEADER, state.node_id

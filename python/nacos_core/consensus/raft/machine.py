@@ -42,7 +42,7 @@ from nacos_core.consensus.raft.messages import (
     VoteResponse,
 )
 from nacos_core.consensus.raft.policy import Policy
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
 if TYPE_CHECKING:
@@ -83,7 +83,7 @@ class Machine:
         state = State(node_id, commit_index=log.committed_index)
         if snapshot is not None:
             state.configurations = [snapshot]
-        self._server = Server(state=state, log=log, timing=timing or Timing(), rng=rng, policy=policy or Policy())
+        self._server = RaftServer(state=state, log=log, timing=timing or Timing(), rng=rng, policy=policy or Policy())
         self._server.take_configurations(max(log.first_index, (snapshot[0] + 1) if snapshot else 1))
         self._server.effects.clear()
         self._elections = Elections(self._server)

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from nacos_core.consensus.raft.effects import ReadIndexResult
 from nacos_core.consensus.raft.messages import ReadIndexResponse
-from nacos_core.consensus.raft.server import Server
+from nacos_core.consensus.raft.server import RaftServer
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,7 +27,7 @@ class HeartbeatRounds(Protocol):
 class ReadIndex:
     """The reads that wait at the leader. ``origin_id`` is the requesting node; "" is this server."""
 
-    def __init__(self, server: Server, leader: HeartbeatRounds) -> None:
+    def __init__(self, server: RaftServer, leader: HeartbeatRounds) -> None:
         self._server = server
         self._leader = leader
         self._deferred: list[tuple[str, tuple[int, ...]]] = []

@@ -20,7 +20,7 @@ NO_OP: Final = b""
 """The first entry of a leader's term (section 8 of the paper). It also commits the entries of earlier terms."""
 
 
-class Server:
+class RaftServer:
     """Shared state and basic operations of one server."""
 
     def __init__(self, *, state: State, log: "Log", timing: Timing, rng: RandomFloat, policy: Policy) -> None:
