@@ -11,12 +11,12 @@ import pytest
 import trio
 
 import nacos_core
+from nacos_core.common.strictness import Strictness
 from nacos_core.consensus.raft.messages import Heartbeat
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ConfigRefused, OverQuota
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.node.embedded_cluster import EmbeddedCluster
-from nacos_core.options import Strictness
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
 from support.ports import free_ports

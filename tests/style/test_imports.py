@@ -17,7 +17,7 @@ SOURCE = Path(nacos_core.__file__).parent
 LAYERS = (
     "errors limits common results",
     "system",
-    "options settings",
+    "settings",
     "formats",
     "domain",
     "replication",

@@ -24,7 +24,7 @@ HIDDEN = re.compile(r"^ *<!--.*?-->", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^ *(`{3,}).*?^ *\1", re.MULTILINE | re.DOTALL)
 NAMED_PAGE = re.compile(r"(?<![\w./}-])(\w[\w./-]*\.md)\b(?:#([\w-]+))?")
 NO_PAGES = {"SKILL.md", "AGENTS.md", "LICENSE.md"}
-FOR_REFERENCE = {ROOT / "python" / "nacos_core" / name for name in ("settings.py", "system/trouble_kinds.py")}
+FOR_REFERENCE = {ROOT / "python" / "nacos_core" / name for name in ("settings/table.py", "system/trouble_kinds.py")}
 """Their texts with links appear only in the reference, so they are relative to that folder."""
 
 

@@ -10,7 +10,7 @@ from nacos_core.container.authentication import IDENTITY, TOKEN
 from nacos_core.container.documents import read_lines
 from nacos_core.container.sources import Rank, Setting, Sources, existing
 from nacos_core.errors import SettingsError
-from nacos_core.options import parse_switch
+from nacos_core.settings.parsers import parse_switch
 
 _PUBLISHED: Final = ("SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkwMTIzNDU2Nzg=")
 """Beginnings of tokens in the documentation of Nacos, which are no secrets."""

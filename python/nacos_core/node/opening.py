@@ -16,8 +16,7 @@ from nacos_core.node.node import Node
 from nacos_core.node.running import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.start_watch import StartWatch
-from nacos_core.options import Auth
-from nacos_core.settings import Settings, from_arguments
+from nacos_core.settings import Auth, Settings, from_arguments
 from nacos_core.system.forks import open_temporary_folder
 from nacos_core.system.logs import log_to_stderr
 

@@ -15,24 +15,15 @@ import pytest
 import trio
 
 from nacos_core import _core
+from nacos_core.common.strictness import Strictness
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
-from nacos_core.features.config.tasks.validation import (
-    CHECKS_WAITING_COUNT_MAX,
-    ContentValidator,
-    SchemaProcess,
-)
-from nacos_core.formats.validation.schema import (
-    SCHEMA_FAST_BYTES_MAX,
-    SCHEMA_SLOW_BYTES_MAX,
-    Subject,
-    ValidationResult,
-)
+from nacos_core.features.config.tasks.validation import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
+from nacos_core.formats.validation.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, ValidationResult
 from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
-from nacos_core.options import Strictness
 from nacos_core.server.writes import Write
 from nacos_core.settings import Settings
 from support.skipping_nodes import Machine, on_machine

@@ -13,12 +13,12 @@ import trio
 from hypothesis import given
 from hypothesis import strategies as st
 
+from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused, Overloaded, SettingsError
 from nacos_core.formats.validation import schema_process
 from nacos_core.formats.validation.schema import TYPES
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
-from nacos_core.options import Strictness
 from nacos_core.settings import Settings, load
 
 if TYPE_CHECKING:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from nacos_core.common.strictness import Strictness
 from nacos_core.domain.config.reports import ABILITY, FILES_ABILITY
 from nacos_core.features.config import commands, gray_commands, quota_commands
 from nacos_core.features.config.api import (
@@ -52,7 +53,6 @@ from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.formats.content_types import ENV_VERSION
-from nacos_core.options import Strictness
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host

@@ -12,9 +12,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
-from nacos_core.options import Strictness
 
 CONTENT_BYTES_MAX: Final = 4 * CONTENT_CHARACTERS_MAX
 """Maximum UTF-8 length of a content with the maximum number of characters."""

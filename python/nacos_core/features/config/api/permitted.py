@@ -3,9 +3,9 @@
 from typing import TYPE_CHECKING
 
 from nacos_core import _core
+from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused, Denied, NacosCoreError, OverQuota, QuotaLevel
 from nacos_core.features.config.error_redaction import NO_DETAILS, hide_usage
-from nacos_core.options import Strictness
 from nacos_core.server.authorization import ANY, REFUSED, Action, check, config_reader, may
 from nacos_core.server.streaming import each_found
 

@@ -16,6 +16,7 @@ import msgspec
 import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
@@ -26,7 +27,6 @@ from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
 from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal
-from nacos_core.options import Strictness
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:

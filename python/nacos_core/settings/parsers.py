@@ -1,23 +1,18 @@
-"""Declaration of the options of a node, and the functions that read their values. They raise ``ValueError``."""
+"""The functions that read the values of settings. They raise ``ValueError``."""
 
 import logging
 import os
 import re
 from collections.abc import Callable
-from dataclasses import field, fields
 from datetime import timedelta
-from enum import Enum
 from pathlib import Path
-from typing import Any, Final, Literal, TypeAlias, TypeVar
+from typing import Final, Literal, TypeAlias
 
-import msgspec
-from msgspec.structs import replace
-
+from nacos_core.common.strictness import Strictness
 from nacos_core.system.networks import parse_networks
 
-_logger = logging.getLogger(__name__)
+_logger = logging.getLogger("nacos_core.options")
 
-T = TypeVar("T")
 Auth: TypeAlias = bool | Literal["console", "observe"]
 """Who must log in: True for all clients, else only people. ``"observe"`` also reports who would be refused."""
 
@@ -34,90 +29,6 @@ _UNITS: Final = {
 }
 _NAME_COMPONENT: Final = re.compile(r"\s*(cn|ou|dc|o|c|l|st|uid)=[^=]*", re.IGNORECASE)
 """A part of a distinguished name (RFC 4514)."""
-
-
-class Strictness(Enum):
-    """Reaction to a content that does not match its type or its JSON Schema."""
-
-    OFF = "off"
-    """Do not validate."""
-    WARN = "warn"
-    """Publish the content, and log a warning."""
-    ERROR = "error"
-    """Refuse the content."""
-
-
-class Option(msgspec.Struct, frozen=True):
-    """One option of the command line, the environment and the file."""
-
-    group: "Group"
-    parse: Callable[[object], Any]
-    metavar: str
-    """Empty: the option takes no value."""
-    meaning: str
-    default: str
-    """For people; empty: there is none."""
-    more: str
-    """Sentences that only the manual has."""
-    is_list: bool
-    """The option may be repeated on the command line and may be a list in the file."""
-    is_common: bool
-    """``--help`` shows it, not only ``--help-all``."""
-    name: str = ""
-
-    @property
-    def flag(self) -> str:
-        """Its name on the command line."""
-        return "--" + self.name.replace("_", "-")
-
-    @property
-    def help(self) -> str:
-        """Its text in ``--help``."""
-        return f"{self.meaning} ({self.default})" if self.default else self.meaning
-
-
-class Group(msgspec.Struct, frozen=True):
-    """A heading of the help and the manual."""
-
-    title: str
-    page: str = ""
-    """Page of the manual that explains its options."""
-
-    def option(
-        self,
-        default: T,
-        parse: Callable[[object], Any],
-        metavar: str,
-        meaning: str,
-        *,
-        shown: str = "",
-        more: str = "",
-        is_list: bool = False,
-        is_common: bool = False,
-    ) -> T:
-        """Declare a field of the settings. ``shown`` replaces the default in the help."""
-        shown = shown or (show(default) if metavar and default not in (None, ()) else "")
-        declared = Option(
-            group=self,
-            parse=parse,
-            metavar=metavar,
-            meaning=meaning,
-            default=shown,
-            more=more,
-            is_list=is_list,
-            is_common=is_common,
-        )
-        return field(default=default, metadata={"option": declared})
-
-
-def collect(settings: type[Any]) -> tuple[Option, ...]:
-    """Return the options that the fields of a dataclass declare."""
-    return tuple(replace(each.metadata["option"], name=each.name) for each in fields(settings) if each.metadata)
-
-
-def show(value: object) -> str:
-    """Return a value as it is written on the command line."""
-    return ("off", "on")[value] if isinstance(value, bool) else str(getattr(value, "value", value))
 
 
 def parse_text(value: object) -> str:

@@ -1,64 +1,16 @@
-"""The settings of a node. Precedence: command line, environment, file, default."""
+"""All settings of a node, as one table."""
 
-import logging
-import re
-from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field
 from datetime import timedelta
-from os import PathLike, fspath
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from nacos_core import limits, options
+from nacos_core import limits
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
-from nacos_core.common.suggestions import guess_of, most_similar
-from nacos_core.errors import SettingsError
-from nacos_core.options import LOG_FORMATS as LOG_FORMATS
-from nacos_core.options import LOG_LEVELS as LOG_LEVELS
-from nacos_core.options import PORT_MAX as PORT_MAX
-from nacos_core.options import Auth as Auth
-from nacos_core.options import Group, Strictness, address, number, one_of, parse_switch
-from nacos_core.options import Option as Option
-from nacos_core.system.platforms import PLATFORM
-from nacos_core.system.secret import load_secret, parse_secret
-from nacos_core.system.settings_file import read_file
-
-THREADS_COUNT_DEFAULT_MAX: Final = 8
-
-
-_logger = logging.getLogger(__name__)
-
-ENVIRONMENT_PREFIX: Final = "NACOS_CORE_"
-_FOR_COMMANDS: Final = (
-    "CACHE",
-    "CA_FILE",
-    "CERT_FILE",
-    "CONTEXT",
-    "KEY_FILE",
-    "NAMESPACE",
-    "PASSWORD",
-    "SERVER",
-    "USERNAME",
-)
-"""Environment variables of clients, and of the commands that connect to a server."""
-SECRETS: Final = ("ADMIN_PASSWORD", "OIDC_CLIENT_SECRET", "LDAP_PASSWORD")
-"""Environment variables with settings that cannot be given otherwise, because all users can read command lines."""
-OTHER_VARIABLES: Final = (*SECRETS, "CLUSTER_SECRET", "CONFIG", *_FOR_COMMANDS)
-"""Environment variables beside the options."""
-LOOPBACK: Final = "127.0.0.1,::1"
-"""Default listen addresses. Clients try both for ``localhost``."""
-_SECRET: Final = re.compile("(password|secret|token|key)$")
-"""Options with secrets. The secret of a cluster is in a file, whose name may be shown."""
-_CREDENTIALS: Final = re.compile(r"//[^/@\s]*@")
-_SERVICE_LINK: Final = re.compile(r"(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_\d+_(TCP|UDP).*)?)")
-"""Variables that Kubernetes sets in every pod for services whose names begin with nacos-core."""
-_PROTECTIONS: Final = (
-    (re.compile("AUTH|SECURITY|LOGIN"), "without authentication", ("auth",)),
-    (re.compile("CLUSTER|MEMBER|JOIN|PEERS|SERVERS|NODES|SEEDS"), "alone", ("cluster", "join")),
-    (re.compile("TLS|SSL|HTTPS"), "without encryption", ("tls_cert",)),
-    (re.compile("(DATA_?)?(KEY|ENCRYPT)"), "with its data in plain text", ("data_key_file",)),
-)
-"""Names that an unknown variable may begin with; how the node would start if none of these settings is given."""
+from nacos_core.common.strictness import Strictness
+from nacos_core.settings import parsers
+from nacos_core.settings.declaration import Group, collect
+from nacos_core.settings.parsers import Auth, address, number, one_of
 
 _SERVER: Final = Group("server")
 _SECURITY: Final = Group("security")
@@ -77,7 +29,7 @@ class Settings:
 
     host: str = _SERVER.option(
         "127.0.0.1",
-        options.parse_hosts,
+        parsers.parse_hosts,
         "ADDRESS",
         "listen addresses, separated by commas",
         is_list=True,
@@ -87,7 +39,7 @@ class Settings:
     )
     port: int | None = _SERVER.option(
         8848,
-        number(0, options.PORT_MAX),
+        number(0, parsers.PORT_MAX),
         "PORT",
         "HTTP port; gRPC uses this port + 1000; 0 picks a free pair",
         is_common=True,
@@ -95,7 +47,7 @@ class Settings:
     """None (only when embedded): no ports for clients, and a peer port only if ``advertise`` is set."""
     data: Path | None = _SERVER.option(
         Path("nacos-data"),
-        options.parse_path,
+        parsers.parse_path,
         "DIR",
         "data folder",
         is_common=True,
@@ -105,7 +57,7 @@ class Settings:
     """None (only when embedded): a temporary folder that is deleted when the node stops."""
     context_path: str = _SERVER.option(
         "/nacos",
-        options.parse_context_path,
+        parsers.parse_context_path,
         "PATH",
         "path in front of all routes; /nacos always works, too",
         is_common=True,
@@ -119,13 +71,13 @@ class Settings:
         shown="processors, at most 8",
         more="Up to 15. With 1, the main thread serves them",
     )
-    console: bool = _SERVER.option(True, options.parse_switch, "on|off", "serve the web console")
+    console: bool = _SERVER.option(True, parsers.parse_switch, "on|off", "serve the web console")
     ai: bool = _SERVER.option(
-        True, options.parse_switch, "on|off", "serve the AI registry", more="Stored resources stay when it is off"
+        True, parsers.parse_switch, "on|off", "serve the AI registry", more="Stored resources stay when it is off"
     )
     allowed_origins: str = _SERVER.option(
         "",
-        options.parse_origins,
+        parsers.parse_origins,
         "LIST",
         "origins of other web pages that may send changes",
         is_list=True,
@@ -140,21 +92,21 @@ class Settings:
     )
     api_compatibility_client: bool = _SERVER.option(
         True,
-        options.parse_switch,
+        parsers.parse_switch,
         "on|off",
         "enable the v1 API for clients; off: HTTP 410",
         more="Health checks always work ([compatibility.md](compatibility.md))",
     )
     api_compatibility_admin: bool = _SERVER.option(
-        True, options.parse_switch, "on|off", "enable the v1 and v2 API for administrators"
+        True, parsers.parse_switch, "on|off", "enable the v1 and v2 API for administrators"
     )
     api_compatibility_console: bool = _SERVER.option(
-        True, options.parse_switch, "on|off", "enable the v1 and v2 API for consoles"
+        True, parsers.parse_switch, "on|off", "enable the v1 and v2 API for consoles"
     )
 
     auth: Auth = _SECURITY.option(
         False,
-        options.parse_auth,
+        parsers.parse_auth,
         "on|off|console|observe",
         "who must log in: everyone, nobody or only people",
         is_common=True,
@@ -162,7 +114,7 @@ class Settings:
     )
     insecure: bool = _SECURITY.option(
         False,
-        options.parse_switch,
+        parsers.parse_switch,
         "",
         "allow non-loopback addresses without authentication",
         is_common=True,
@@ -185,7 +137,7 @@ class Settings:
     )
     trusted_proxies: str = _SECURITY.option(
         "",
-        options.parse_proxies,
+        parsers.parse_proxies,
         "LIST",
         "networks of proxies whose X-Forwarded-For counts for roles",
         is_list=True,
@@ -193,31 +145,31 @@ class Settings:
     )
     tls_cert: Path | None = _SECURITY.option(
         None,
-        options.parse_path,
+        parsers.parse_path,
         "FILE",
         "PEM file with the certificate for clients and its chain",
         is_common=True,
         more="See [tls.md](tls.md)",
     )
     tls_key: Path | None = _SECURITY.option(
-        None, options.parse_path, "FILE", "PEM file with the private key of the certificate", is_common=True
+        None, parsers.parse_path, "FILE", "PEM file with the private key of the certificate", is_common=True
     )
     tls_client_ca: Path | None = _SECURITY.option(
-        None, options.parse_path, "FILE", "PEM file with authorities; clients need a certificate of one of them"
+        None, parsers.parse_path, "FILE", "PEM file with authorities; clients need a certificate of one of them"
     )
     tls: str = _SECURITY.option(
-        "required", options.parse_need, "optional|required", "with a certificate, accept only TLS, or also plain text"
+        "required", parsers.parse_need, "optional|required", "with a certificate, accept only TLS, or also plain text"
     )
     data_key_file: Path | None = _SECURITY.option(
         None,
-        options.parse_path,
+        parsers.parse_path,
         "FILE",
         "encrypt the log, snapshots and backups with the key in this file",
         more="See [encryption.md](encryption.md)",
     )
     webhook_networks: str = _SECURITY.option(
         "",
-        options.parse_network_list,
+        parsers.parse_network_list,
         "LIST",
         "networks that webhooks may be sent to, or any; list loopback, too",
         is_list=True,
@@ -227,7 +179,7 @@ class Settings:
 
     cluster: str | None = _CLUSTER.option(
         None,
-        options.parse_listed,
+        parsers.parse_listed,
         "LIST",
         "members of the cluster: host:port of each, separated by commas",
         is_list=True,
@@ -235,24 +187,24 @@ class Settings:
         more="Give every member the same list",
     )
     join: str | None = _CLUSTER.option(
-        None, options.parse_text, "HOST:PORT", "join an existing cluster through this member", is_common=True
+        None, parsers.parse_text, "HOST:PORT", "join an existing cluster through this member", is_common=True
     )
     site: str | None = _CLUSTER.option(
         None,
-        options.parse_site,
+        parsers.parse_site,
         "NAME",
         "name of the data centre of this member",
         more="See [sites.md](sites.md)",
     )
     standby: bool = _CLUSTER.option(
-        False, options.parse_switch, "", "join as a member of a new site, which follows without a vote"
+        False, parsers.parse_switch, "", "join as a member of a new site, which follows without a vote"
     )
     standby_lag_seconds: int = _CLUSTER.option(
         10, number(1, 86_400), "SECONDS", "lag of the standby site from which it is a trouble"
     )
     advertise: str | None = _CLUSTER.option(
         None,
-        options.parse_text,
+        parsers.parse_text,
         "HOST:PORT",
         "address that other members use to reach this node",
         is_common=True,
@@ -260,7 +212,7 @@ class Settings:
     )
     cluster_secret_file: Path | None = _CLUSTER.option(
         None,
-        options.parse_path,
+        parsers.parse_path,
         "FILE",
         "file with the secret shared by all members; also NACOS_CORE_CLUSTER_SECRET",
         is_common=True,
@@ -270,7 +222,7 @@ class Settings:
     )
     cluster_tls: str = _CLUSTER.option(
         "optional",
-        options.parse_need,
+        parsers.parse_need,
         "optional|required",
         "encryption between members",
         more="`required` refuses members that do not encrypt ([tls.md](tls.md#members))",
@@ -286,7 +238,7 @@ class Settings:
     heartbeat_ms: int = _CLUSTER.option(50, number(1, 30_000), "MS", "interval between heartbeats of the leader")
     self_heal: bool = _CLUSTER.option(
         True,
-        options.parse_switch,
+        parsers.parse_switch,
         "on|off",
         "replace the damaged data of a member by that of the others",
         more="With `off` the member exits ([failures.md](failures.md#damaged-disks))",
@@ -331,14 +283,14 @@ class Settings:
 
     log_level: str = _LOGS.option(
         "info",
-        one_of(options.LOG_LEVELS),
+        one_of(parsers.LOG_LEVELS),
         "LEVEL",
         "minimum level of log lines: debug, info, warning or error",
         is_common=True,
     )
     log_format: str = _LOGS.option(
         "text",
-        one_of(options.LOG_FORMATS),
+        one_of(parsers.LOG_FORMATS),
         "FORMAT",
         "text or json: one JSON object for each log record",
         is_common=True,
@@ -346,7 +298,7 @@ class Settings:
     slow_request_ms: int = _LOGS.option(1000, number(0, 3_600_000), "MS", "log requests that take longer; 0 logs none")
     otlp_endpoint: str = _LOGS.option(
         "",
-        options.parse_url,
+        parsers.parse_url,
         "URL",
         "collector that gets traces over OTLP, such as http://127.0.0.1:4318",
         more="See [operations.md](operations.md#traces)",
@@ -354,20 +306,20 @@ class Settings:
 
     backup_every: timedelta | None = _BACKUPS.option(
         None,
-        options.parse_interval,
+        parsers.parse_interval,
         "INTERVAL",
         "save backups at this interval, such as 1h",
         is_common=True,
         more="It needs `--backup-folder`",
     )
     backup_folder: Path | None = _BACKUPS.option(
-        None, options.parse_path, "DIR", "folder for these backups; only the leader writes them", is_common=True
+        None, parsers.parse_path, "DIR", "folder for these backups; only the leader writes them", is_common=True
     )
     backup_keep: int = _BACKUPS.option(24, number(1, 100_000), "COUNT", "number of these backups to keep")
 
     config_validation: Strictness = _CONFIGS.option(
         Strictness.OFF,
-        options.parse_strictness,
+        parsers.parse_strictness,
         "off|warn|error",
         "check contents against their type and JSON Schema: off, warn or error",
         more="The types are JSON, XML, YAML, TOML and properties. Schemas need `nacos-core[schema]`",
@@ -388,7 +340,7 @@ class Settings:
     )
     config_quota: bool = _CONFIGS.option(
         False,
-        options.parse_switch,
+        parsers.parse_switch,
         "on|off",
         "enforce configuration quotas",
         more="For this and the next three options, the leader's values apply ([quotas.md](quotas.md))",
@@ -435,7 +387,7 @@ class Settings:
     )
     health_check_networks: str = _SERVICES.option(
         "",
-        options.parse_network_list,
+        parsers.parse_network_list,
         "LIST",
         "networks in which persistent instances are checked, or any; list loopback, too",
         is_list=True,
@@ -453,7 +405,7 @@ class Settings:
     )
     group_roles: tuple[tuple[str, str], ...] = _SIGN_IN.option(
         (),
-        options.parse_group_roles,
+        parsers.parse_group_roles,
         "LIST",
         "local roles of groups from OpenID Connect or LDAP: GROUP=ROLE, separated by commas",
         is_list=True,
@@ -466,12 +418,12 @@ class Settings:
         "let people sign in with this OpenID Connect provider",
         more="It needs `nacos-core[oidc]`. The secret of the client is in `NACOS_CORE_OIDC_CLIENT_SECRET`",
     )
-    oidc_client_id: str = _SIGN_IN.option("", options.parse_text, "ID", "id of this server at the provider")
-    oidc_scope: str = _SIGN_IN.option("openid profile email", options.parse_words, "TEXT", "requested scopes")
-    oidc_user_claim: str = _SIGN_IN.option("preferred_username", options.parse_text, "NAME", "claim with the user name")
-    oidc_groups_claim: str = _SIGN_IN.option("groups", options.parse_text, "NAME", "claim with the groups of the user")
+    oidc_client_id: str = _SIGN_IN.option("", parsers.parse_text, "ID", "id of this server at the provider")
+    oidc_scope: str = _SIGN_IN.option("openid profile email", parsers.parse_words, "TEXT", "requested scopes")
+    oidc_user_claim: str = _SIGN_IN.option("preferred_username", parsers.parse_text, "NAME", "claim with the user name")
+    oidc_groups_claim: str = _SIGN_IN.option("groups", parsers.parse_text, "NAME", "claim with the groups of the user")
     oidc_ca_file: Path | None = _SIGN_IN.option(
-        None, options.parse_path, "FILE", "authorities of the provider's certificate", shown="the system's"
+        None, parsers.parse_path, "FILE", "authorities of the provider's certificate", shown="the system's"
     )
     ldap_url: str = _SIGN_IN.option(
         "",
@@ -482,16 +434,16 @@ class Settings:
     )
     ldap_bind_dn: str = _SIGN_IN.option(
         "",
-        options.parse_text,
+        parsers.parse_text,
         "DN",
         "user that searches the directory",
         more="Its password is in `NACOS_CORE_LDAP_PASSWORD`",
     )
-    ldap_user_base: str = _SIGN_IN.option("", options.parse_text, "DN", "entry above all users")
-    ldap_user_attribute: str = _SIGN_IN.option("uid", options.parse_text, "NAME", "attribute with the user name")
-    ldap_group_base: str = _SIGN_IN.option("", options.parse_text, "DN", "entry above all groups that give roles")
+    ldap_user_base: str = _SIGN_IN.option("", parsers.parse_text, "DN", "entry above all users")
+    ldap_user_attribute: str = _SIGN_IN.option("uid", parsers.parse_text, "NAME", "attribute with the user name")
+    ldap_group_base: str = _SIGN_IN.option("", parsers.parse_text, "DN", "entry above all groups that give roles")
     ldap_ca_file: Path | None = _SIGN_IN.option(
-        None, options.parse_path, "FILE", "authorities of the directory's certificate", shown="the system's"
+        None, parsers.parse_path, "FILE", "authorities of the directory's certificate", shown="the system's"
     )
 
     # From the environment only, because all users can read command lines.
@@ -510,172 +462,4 @@ class Settings:
         return tuple(self.host.split(","))
 
 
-OPTIONS: Final = options.collect(Settings)
-
-
-def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Settings:
-    """Merge the three sources of settings.
-
-    Args:
-        flags: options of the command line, with ``config``.
-
-    Raises:
-        SettingsError: the error names the option, variable or key with the invalid value.
-    """
-    chosen: dict[str, Any] = _command_defaults()
-    config = flags.get("config") or environment.get(ENVIRONMENT_PREFIX + "CONFIG")
-    in_file = _read_file(str(config)) if config else {}
-    for option in OPTIONS:
-        variable = ENVIRONMENT_PREFIX + option.name.upper()
-        if flags.get(option.name) is not None:
-            source, value = option.flag, flags[option.name]
-        elif variable in environment and not _is_service_link(option, environment[variable]):
-            source, value = variable, environment[variable]
-        elif option.name in in_file:
-            source, value = f"{config}: {option.name}", in_file[option.name]
-        else:
-            continue
-        try:
-            chosen[option.name] = option.parse(value)
-        except ValueError as error:
-            raise SettingsError(f"{source} = {value!r}: {error}") from None
-    _check_unknown(environment, chosen)
-    chosen |= {name.lower(): environment.get(ENVIRONMENT_PREFIX + name) or None for name in SECRETS}
-    secret = load_secret(chosen.get("cluster_secret_file"), environment, _logger.warning)
-    return Settings(**chosen, cluster_secret=secret)
-
-
-def from_arguments(plain: Settings, given: Mapping[str, object]) -> Settings:
-    """Return settings with the named arguments of a program, which are checked like the values of the TOML file."""
-    parsers, known = {each.name: each.parse for each in OPTIONS}, Settings.__dataclass_fields__
-    chosen: dict[str, Any] = {}
-    for name, value in given.items():
-        if name not in known:
-            raise SettingsError(f"unknown setting {name}{guess_of(name, known)}")
-        if name not in parsers or isinstance(value, timedelta | Strictness) or (value is None and name == "data"):
-            chosen[name] = value
-        elif value is not None:
-            written = fspath(value) if isinstance(value, PathLike) else value
-            try:
-                chosen[name] = parsers[name](list(value) if isinstance(value, tuple) else written)
-            except ValueError as error:
-                raise SettingsError(f"{name} = {value!r}: {error}") from None
-    if (secret := chosen.get("cluster_secret")) is None:
-        secret = load_secret(chosen.get("cluster_secret_file"), {}, _logger.warning)
-    else:
-        secret = parse_secret(secret.encode() if isinstance(secret, str) else secret, "cluster_secret", _logger.warning)
-    return replace(plain, **chosen | {"cluster_secret": secret})
-
-
-def _command_defaults() -> dict[str, Any]:
-    """Return the defaults that differ from those of an embedded node."""
-    return {"host": LOOPBACK, "threads": min(PLATFORM.processors_count(), THREADS_COUNT_DEFAULT_MAX)}
-
-
-def _check_unknown(environment: Mapping[str, str], chosen: Mapping[str, object]) -> None:
-    """Log unknown variables. Raise ``SettingsError`` for one that seems to ask for a protection that is off."""
-    known = {option.name.upper() for option in OPTIONS} | {*OTHER_VARIABLES}
-    for variable, value in sorted(environment.items()):
-        plain = re.sub("[.-]", "_", variable.upper())
-        name = plain.removeprefix(ENVIRONMENT_PREFIX)
-        if name == plain or (plain == variable and name in known) or _SERVICE_LINK.fullmatch(name):
-            continue
-        similar = most_similar(name, known, 0.7)
-        guess = f"; did you mean {ENVIRONMENT_PREFIX}{similar}?" if similar else ""
-        for pattern, outcome, settings in _PROTECTIONS:
-            is_meant = pattern.match(name) or similar.lower() in settings
-            if is_meant and not _is_off(value) and not any(map(chosen.get, settings)):
-                raise SettingsError(
-                    f"unknown environment variable {variable}: the node would start {outcome}. Set "
-                    f"{ENVIRONMENT_PREFIX}{settings[0].upper()} instead, or remove the variable"
-                )
-        _logger.warning("ignoring unknown environment variable %s%s", variable, guess)
-
-
-def _is_off(value: str) -> bool:
-    try:
-        return not value or not parse_switch(value)
-    except ValueError:
-        return False
-
-
-def _is_service_link(option: Option, value: str) -> bool:
-    # Kubernetes sets NACOS_CORE_PORT=tcp://10.0.0.1:8848 in every pod if there is a service named nacos-core.
-    return option.name.endswith("port") and value.startswith(("tcp://", "udp://"))
-
-
-def _read_file(name: str) -> dict[str, object]:
-    try:
-        path = options.parse_path(name)
-    except ValueError as error:
-        raise SettingsError(f"cannot read the settings file {name}: {error}") from None
-    return read_file(path, {option.name for option in OPTIONS}, ENVIRONMENT_PREFIX, (*SECRETS, "CLUSTER_SECRET"))
-
-
-def changed_options(settings: Settings) -> dict[str, str]:
-    """Return the options that differ from the defaults of the command line, for logs. Secrets are never included."""
-    defaults = {each.name: each.default for each in fields(Settings)} | _command_defaults()
-    changed = {}
-    for option in OPTIONS:
-        value = getattr(settings, option.name)
-        if value != defaults[option.name] and not _SECRET.search(option.name):
-            changed[option.name] = _CREDENTIALS.sub("//***@", options.show(value))
-    return changed
-
-
-def check(settings: Settings, addresses: list[str]) -> None:
-    """Check rules that involve several settings. ``addresses`` are the resolved addresses of ``host``.
-
-    Raises:
-        SettingsError: the node would be open to the network, a setting of TLS is missing, or heartbeats are too slow
-            for the election timeout.
-    """
-    exposed = [each for each in addresses if not is_loopback(each)]
-    if exposed and settings.auth is not True and not settings.insecure:
-        risk = (
-            f"applications need no login with --auth {settings.auth}: anyone who can reach it could read and change "
-            "all configurations and services"
-            if settings.auth
-            else "authentication is off: anyone who can reach it could read and change everything"
-        )
-        raise SettingsError(
-            f"{exposed[0]} is not a loopback address and {risk}. Enable authentication with --auth on, or accept the "
-            "risk with --insecure."
-        )
-    if (settings.tls_cert is None) != (settings.tls_key is None):
-        raise SettingsError("--tls-cert and --tls-key belong together: give both or none")
-    if settings.tls_cert is None and settings.tls_client_ca is not None:
-        raise SettingsError("--tls-client-ca has no effect without --tls-cert and --tls-key")
-    _check_external(settings)
-    if settings.admin_password and len(settings.admin_password) < settings.password_min_length:
-        raise SettingsError(
-            f"NACOS_CORE_ADMIN_PASSWORD is shorter than --password-min-length {settings.password_min_length}"
-        )
-    if settings.config_history_count > HISTORY_EVENTS_PER_KEY_MAX:
-        raise SettingsError(
-            f"--config-history-count {settings.config_history_count} is above the limit of "
-            f"{HISTORY_EVENTS_PER_KEY_MAX} events per configuration"
-        )
-    if settings.heartbeat_ms * 2 > settings.election_timeout_ms:
-        raise SettingsError(
-            f"--heartbeat-ms {settings.heartbeat_ms} must be at most half of --election-timeout-ms "
-            f"{settings.election_timeout_ms}, so that one lost heartbeat does not start an election"
-        )
-
-
-def _check_external(settings: Settings) -> None:
-    """Raise ``SettingsError`` for a way to sign in that lacks another setting."""
-    needed = {
-        "console_port": ("auth",),
-        "oidc_issuer": ("auth", "console_url", "oidc_client_id", "group_roles"),
-        "ldap_url": ("auth", "ldap_user_base", "ldap_group_base", "group_roles"),
-    }
-    for chosen, others in needed.items():
-        missing = [f"--{each.replace('_', '-')}" for each in others if not getattr(settings, each)]
-        if getattr(settings, chosen) and missing:
-            raise SettingsError(f"--{chosen.replace('_', '-')} also needs {', '.join(missing)}")
-
-
-def is_loopback(ip: str) -> bool:
-    """Return whether a numeric address is reachable from this machine only."""
-    return ip.startswith("127.") or ip in ("::1", "::ffff:127.0.0.1")
+OPTIONS: Final = collect(Settings)
