@@ -179,7 +179,22 @@ class Node(NodeParts, Visited, WithClient):
     async def _start(self, announce: Callable[["Node"], None]) -> None:
         announce(self)
         self._remember_cluster()
-        start = self._host.keep_running
+        self._start_consensus()
+        self._start_client_tasks()
+        await self._catch_up()
+        self._start_maintenance()
+        for feature in self._runtime.features:
+            if feature.start is not None:
+                await feature.start(self._host)
+        self.generated_password = operations.find_generated_password(self._context)
+        await self._standing.settle()
+        self._standing.open()
+        self._process_events()
+        for feature in self._runtime.features:
+            if feature.on_ready is not None:
+                feature.on_ready(self._context)
+
+    def _start_consensus(self) -> None:
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
             summarize, versions = partial(summarize_data, self._context), self._state_machine[VersionState]
@@ -191,6 +206,10 @@ class Node(NodeParts, Visited, WithClient):
         else:
             self._distro.stand_alone(self._wall_clock())
         self._nursery.start_soon(self._distro.run)
+
+    def _start_client_tasks(self) -> None:
+        """Start before the node has caught up: it must answer probes, and tell clients why it refuses them."""
+        start = self._host.keep_running
         start("standing", self._standing.run)
         send_pushes = self._flush if self._runtime.traffic is None else self._process_events  # they are events then
         start("pushes", partial(self._pushes.run, send_pushes))
@@ -200,6 +219,9 @@ class Node(NodeParts, Visited, WithClient):
             start("samples", self._samples.run)
         if self._certificates is not None:
             start("certificates", self._certificates.run)
+
+    async def _catch_up(self) -> None:
+        """Wait until this node has the stored data, the instances and its vote."""
         # A member needs the changed keys: it hides them from listeners until the other members have them.
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
             await self._raft.catch_up()
@@ -210,6 +232,9 @@ class Node(NodeParts, Visited, WithClient):
                 await self._raft.catch_up()  # the leader may have been silent the first time
         if self._cluster is not None:
             await self._cluster.wait_for_vote()
+
+    def _start_maintenance(self) -> None:
+        start = self._host.keep_running
         if isinstance(self._storage, Folder):
             start("reserve", self._storage.renew_reserve)
             if self._storage.is_lasting:
@@ -221,16 +246,6 @@ class Node(NodeParts, Visited, WithClient):
             "detection",
             partial(run_detection, hub=self._hub, wall_clock=self._wall_clock, process_events=self._process_events),
         )
-        for feature in self._runtime.features:
-            if feature.start is not None:
-                await feature.start(self._host)
-        self.generated_password = operations.find_generated_password(self._context)
-        await self._standing.settle()
-        self._standing.open()
-        self._process_events()
-        for feature in self._runtime.features:
-            if feature.on_ready is not None:
-                feature.on_ready(self._context)
 
     async def _wait_for_majority(self, damage: healing.Damage) -> "tuple[Configuration, tuple[str, ...]]":
         """Stand in for a damaged member, in place of ``_start``. Return its cluster and peers once it may heal."""

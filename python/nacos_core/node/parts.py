@@ -39,6 +39,7 @@ from nacos_core.server.dispatcher import Dispatcher
 from nacos_core.server.feature import Basis, Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
+from nacos_core.server.routes import Routes
 from nacos_core.server.samples import Samples
 from nacos_core.server.standing.advice import AdvisingConsensus
 from nacos_core.server.standing.driver import MemberHealth
@@ -71,44 +72,69 @@ class NodeParts:
         self.settings = settings
         self._nursery = nursery
         self._supervisor = Supervisor(is_strict=runtime.is_strict, find_damage=lambda: self._hub.damage)
-        features = runtime.features
-        self._hooks = hooks = Hooks(features, lambda: self._context)
+        self._hooks = Hooks(runtime.features, lambda: self._context)
         self._runtime = runtime
-        self._random_bytes = random_bytes = runtime.random_bytes
+        self._random_bytes = runtime.random_bytes
 
         may_span_machines = PLATFORM.runs_clusters_of_machines or runtime.network is not None  # or simulates them
         self._cluster_settings = cluster_settings(settings, may_span_machines=may_span_machines)
+
+        self._bind_ports(resources)
+        self._open_storage(resources)
+        routes = make_routes(runtime.features, settings)
+        compatibility = Compatibility(settings, routes)
+        self._make_stores(routes, compatibility)
+        self._open_membership(resources)
+        self._make_raft()
+        self._check_folder_fits_settings()
+        self._make_pushes()
+        self._make_standing()
+        self._open_features(routes, compatibility, resources)
+
+    # --- the steps of the assembly ---------------------------------------------------------------------------------
+
+    def _bind_ports(self, resources: ExitStack) -> None:
+        settings = self.settings
         self._listeners: Listeners | None = None
         self._udp_port: UdpPort | None = None
         if settings.port is not None:
             addresses = [address for _, address in resolve(settings.host)]
             check(settings, addresses)
             self._udp_port = UdpPort(addresses, self._supervisor, lambda *ack: self._pushes.record_udp_ack(*ack))
-            self._listeners = bind_pair(settings.host, settings.port, random.Random(random_bytes(8)))
+            self._listeners = bind_pair(settings.host, settings.port, random.Random(self._random_bytes(8)))
             resources.callback(self._listeners.close)
             self._listeners.bind_console(settings.host, settings.console_port)
+
+    def _open_storage(self, resources: ExitStack) -> None:
+        settings, runtime = self.settings, self._runtime
         keyring = open_keyring(settings.data_key_file)
         self._storage = runtime.storage or open_folder(settings.data, resources, keyring)
         self._storage.keyring = keyring
-        self._log, log_sync = healing.open_log(self._storage)
+        self._log, self._log_sync = healing.open_log(self._storage)
         resources.callback(self._log.close)
 
-        routes = make_routes(features, settings)
-        compatibility = Compatibility(settings, routes)
+    def _make_stores(self, routes: Routes, compatibility: Compatibility) -> None:
+        """Create the core, the replicated state and the clocks."""
+        settings, runtime = self.settings, self._runtime
         digest_key = load_digest_key(
-            self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None
+            self._storage, settings.cluster_secret, self._random_bytes, is_alone=self._cluster_settings is None
         )
         self._hub = make_hub(settings, routes, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
         self._wall_clock = wall_clock = SteppingClock(
             runtime.wall_clock, runtime.find_steady_seconds(), self._hub.naming.clock_stepped
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
-        self._state_machine = make_state_machine(self._hub, wall_clock, features, load_fatal_entries(self._storage))
+        self._state_machine = make_state_machine(
+            self._hub, wall_clock, runtime.features, load_fatal_entries(self._storage)
+        )
         self.log_clock = LogClock(
             self._state_machine[LogTime], wall_clock, runtime.find_uptime(), lambda: self._raft.replica.last_stamp_ms
         )
+
+    def _open_membership(self, resources: ExitStack) -> None:
+        """Read or create the identity of this node. A node with an empty log may found its cluster."""
         is_log_empty = not self._log.last_index
-        self.identity = healing.open_identity(self._storage, self._log, self._cluster_settings, runtime)
+        self.identity = healing.open_identity(self._storage, self._log, self._cluster_settings, self._runtime)
         self._remembered: Configuration | None = None
         """The configuration whose cluster id and members the identity has."""
         self._cluster, self._peer_listener = self._make_cluster(resources)
@@ -116,12 +142,15 @@ class NodeParts:
         check_log_is_there(self._storage, self.identity, is_log_empty=is_log_empty)
         if is_log_empty:
             address = self._client_address
-            found_cluster(self._log, self.identity, address, settings, self._cluster_settings, random_bytes)
+            found_cluster(self._log, self.identity, address, self.settings, self._cluster_settings, self._random_bytes)
+
+    def _make_raft(self) -> None:
+        runtime = self._runtime
         self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None, is_guest=runtime.shares_interpreter)
-        self._raft = RaftDriver(
+        self._raft: RaftDriver = RaftDriver(
             replica=self._make_replica(),
             log=self._log,
-            sync=log_sync,
+            sync=self._log_sync,
             send=self._cluster.send_now if self._cluster is not None else lambda messages: None,
             process_events=self._process_events,
             synced=self._remember_cluster,
@@ -134,6 +163,8 @@ class NodeParts:
             has_listeners=lambda: self._pushes.has_listeners(),
             admit_forwarded=lambda entry, decided: self._writes.admit_forwarded(entry, decided),
         )
+
+    def _check_folder_fits_settings(self) -> None:
         configuration = self._raft.replica.machine.state.configuration
         if self._cluster_settings is None:
             check_single_node_log(configuration, self._storage.place)
@@ -141,33 +172,43 @@ class NodeParts:
         else:
             check_member_id(self._storage, self.identity, self._cluster_settings.own.name, configuration)
             check_site(self.identity, self._cluster_settings, configuration)
-        self._pushes = Pushes(
+
+    def _make_pushes(self) -> None:
+        settings, runtime = self.settings, self._runtime
+        is_enabled = create_one((each.allows_pushes for each in runtime.features), self._state_machine)
+        self._pushes: Pushes = Pushes(
             hub=self._hub,
             state_machine=self._state_machine,
-            wall_clock=wall_clock,
+            wall_clock=self._wall_clock,
             merge_seconds=settings.push_merge_ms / 1000 if runtime.merges_changes else None,
             udp_port=self._udp_port,
             is_serving=lambda: self._standing.is_serving,
             applied_index=lambda: self._raft.applied_index,
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
-            is_enabled=create_one((each.allows_pushes for each in features), self._state_machine) or (lambda: True),
-            on_broken_poll=hooks.on_broken_poll,
+            is_enabled=is_enabled or (lambda: True),
+            on_broken_poll=self._hooks.on_broken_poll,
         )
-        self._standing = MemberHealth(
+
+    def _make_standing(self) -> None:
+        self._standing: MemberHealth = MemberHealth(
             hub=self._hub,
             replica=self._raft.replica,
             cluster=self._cluster,
             distro=self._distro,
             pushes=self._pushes,
-            wall_clock=wall_clock,
+            wall_clock=self._wall_clock,
             process_events=self._process_events,
-            on_redirect=hooks.on_redirect,
-            find_staying=hooks.find_staying,
-            lag_seconds_max=settings.standby_lag_seconds,
+            on_redirect=self._hooks.on_redirect,
+            find_staying=self._hooks.find_staying,
+            lag_seconds_max=self.settings.standby_lag_seconds,
         )
         self._standing.sources.append(self._raft.troubles)
-        self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
+
+    def _open_features(self, routes: Routes, compatibility: Compatibility, resources: ExitStack) -> None:
+        """Create the way to the log and the dispatch of requests, and let each feature add its objects."""
+        runtime = self._runtime
+        self._samples = Samples(self._hub, self._pushes, self._wall_clock, runtime.cpu_seconds, self._raft)
         background = Background(
             nursery=self._tasks("long requests"),
             run_in_thread=runtime.run_in_thread,
@@ -179,7 +220,7 @@ class NodeParts:
         )
         self._proposer = self._writes.proposer("node")
         basis = self._make_basis(resources)
-        tracer = create_one((each.tracer for each in features), basis)
+        tracer = create_one((each.tracer for each in runtime.features), basis)
         self._context: Context = self._make_context(basis, background, tracer)
         dispatcher = Dispatcher(
             self._context,
@@ -194,9 +235,14 @@ class NodeParts:
         self._host = Host(**msgspec.structs.asdict(basis), context=self._context, handlers=dispatcher.handlers)
         open_features(self._host, runtime.traffic)
         self._streams = Streams(
-            hub=self._hub, wall_clock=wall_clock, dispatch=dispatcher.dispatch, process_events=self._process_events
+            hub=self._hub,
+            wall_clock=self._wall_clock,
+            dispatch=dispatcher.dispatch,
+            process_events=self._process_events,
         )
         self._reactor = None if self._listeners is None else make_reactor(self._hub, self._listeners)
+
+    # --- callbacks of the parts -----------------------------------------------------------------------------------
 
     def _process_events(self) -> None:
         """Process events and send queued data. Call this after anything that may change state."""
@@ -269,6 +315,8 @@ class NodeParts:
 
     def _remember(self, **changes: object) -> None:
         self.identity = remember(self._storage, self.identity, **changes)
+
+    # --- single parts ---------------------------------------------------------------------------------------------
 
     def _make_cluster(self, resources: ExitStack) -> "tuple[ClusterDriver | None, Listener | None]":
         settings = self._cluster_settings
