@@ -137,7 +137,7 @@ def renumber_resent_writes(patch: pytest.MonkeyPatch) -> None:
 def report_refused_writes_as_done(patch: pytest.MonkeyPatch) -> None:
     original = read_outcome
     patch.setattr(
-        "nacos_core.consensus.raft.driver.read_outcome", lambda raw: "" if isinstance(raw, list) else original(raw)
+        "nacos_core.consensus.raft.outcomes.read_outcome", lambda raw: "" if isinstance(raw, list) else original(raw)
     )
 
 

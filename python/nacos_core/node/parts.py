@@ -451,7 +451,7 @@ class NodeParts:
                     snapshot_log_bytes=self.settings.snapshot_log_bytes,
                     trailing_entries_count=self.settings.trailing_entries_count,
                     watch_loading=lambda: LoadWatch().check,
-                    deliver=lambda writes, results: self._raft.take_results(writes, results),
+                    deliver=lambda writes, results: self._raft.outcomes.take(writes, results),
                 )
         except ValueError as error:
             raise StartError(f"the snapshot in {self._storage.place} cannot be read: {error}") from None

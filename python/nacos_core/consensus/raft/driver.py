@@ -1,8 +1,7 @@
 """Raft on trio: runs a replica with its log, timer, peers and slow jobs."""
 
 import logging
-from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -10,27 +9,20 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
-from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.catch_up_driver import POLL_SECONDS, wait_for_leader
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.job_driver import JobDriver, KeepChanges
 from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
-from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
+from nacos_core.consensus.raft.outcomes import Outcomes
 from nacos_core.consensus.raft.replay_watch import ReplayWatch
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
-from nacos_core.errors import (
-    ApplyFailed,
-    CommandRefused,
-    MembershipRefused,
-    MemoryFull,
-    NacosCoreError,
-    NotReady,
-)
-from nacos_core.replication.commands import Outcome, StoredOutcome, read_outcome
+from nacos_core.errors import ApplyFailed, CommandRefused, MembershipRefused, MemoryFull, NacosCoreError, NotReady
+from nacos_core.replication.commands import Outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import NO_LEADER
@@ -60,14 +52,9 @@ _logger = logging.getLogger(__name__)
 
 COMMIT_IDLE_SECONDS: Final = 0.1
 """The commit index is stored with the next entry, or after this time. A restart without a leader applies up to it."""
-LEADER_WAIT_SECONDS: Final = 3.0
-"""How long a starting member waits for a leader: enough to connect, and for an election with the default timeouts."""
-POLL_SECONDS: Final = 0.01
-"""Interval at which rare operations check whether they can continue."""
 _WITH_VISIBILITY: Final = (Heartbeat, HeartbeatResponse)
 
 
-_Results: TypeAlias = "Iterator[tuple[PendingWrite, StoredOutcome | NacosCoreError]]"
 Admit: TypeAlias = "Callable[[msgspec.Raw, Callable[[NacosCoreError | None], None]], None]"
 
 
@@ -117,7 +104,6 @@ class RaftDriver:
         self._contradicted = contradicted
         self._withdrawal = OTHER_HISTORY if replica.machine.state.has_other_history else None
         """Why this member takes no part in its cluster any more."""
-        self._send_responses = send_responses
         self._stalls = stalls
         self._has_listeners = has_listeners
         self.applying_seconds = 0.0
@@ -139,12 +125,10 @@ class RaftDriver:
         self._is_applying = True
         """Also true before ``run``: entries that are already committed wait until then."""
         self._visibility = Visibility(VISIBILITY_WAIT_SECONDS, is_connected)
-        self._invisible_outcomes: deque[tuple[int, _Results, float]] = deque()
-        """Applied writes that are not visible at all members yet: log index, outcomes, and when they were applied."""
+        self.outcomes = Outcomes(replica, self._now, stalls, supervisor, send_responses)
+        self._invisible = self.outcomes.invisible
         self._processed_visible_index = 0
         """The visible index at the last ``process_events``."""
-        self._applying_since = 0.0
-        self._delay_recorded_at: float | None = None
         self._has_leader = True
         self._leadership: tuple[str, object, tuple[str, ...]] | None = None
         """The leader's id, this node's own leadership and its peers, as ``_visibility`` knows them."""
@@ -152,8 +136,6 @@ class RaftDriver:
         """Watches the memory until this node has caught up."""
         self._has_lost_entries = False
         self._stores_commit_at = inf
-        self.completed_write_applied_at = 0.0
-        """When the write that is being completed was applied here."""
 
     # --- requests of clients ---------------------------------------------------------------------------------------
 
@@ -184,22 +166,6 @@ class RaftDriver:
                 self.propose(encoded, complete)
         else:
             self.replica.propose_all(entries, completes, self._now())
-
-    def take_results(self, writes: "Sequence[PendingWrite]", results: "Sequence[Outcome | NacosCoreError]") -> None:
-        """Complete writes, or keep them until the other members have applied them too. See ``Deliver``."""
-        since, proposed = self._applying_since, writes[0].expires_at - WRITE_WAIT_SECONDS
-        if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
-            self._delay_recorded_at = since  # the first command of a batch has waited longest
-            self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
-        pairs = zip(writes, results, strict=True)
-        if isinstance(results[0], NacosCoreError):
-            _complete_all(pairs)
-        elif self._send_responses is None:
-            self._invisible_outcomes.append((self.replica.last_applied, pairs, since))
-        else:
-            self.completed_write_applied_at = since
-            _complete_all(pairs)
-            self._supervisor.attempt("clients", self._send_responses)
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""
@@ -450,37 +416,14 @@ class RaftDriver:
         Without a leader the wait is short, so that a minority serves what it has. A node that knows that it is behind
         waits as long as it hears the leader.
         """
-        await self._catch_up()
+        await self.wait_applied(lambda: self._nursery is not None and self.replica.is_caught_up())
+        if not self.replica.machine.is_alone:
+            await wait_for_leader(self.replica, self._read_at_once)
         self._replay = None
 
-    async def _catch_up(self) -> None:
-        replica, machine = self.replica, self.replica.machine
-        await self.wait_applied(lambda: self._nursery is not None and replica.is_caught_up())
-        if machine.is_alone:
-            return
-        patience_seconds = max(LEADER_WAIT_SECONDS, 3 * machine.timing.heartbeat_seconds)
-        waited_seconds = 0.0
-        answers: list[NacosCoreError | None] = []
-        asked_count = 0
-        replica.is_asking_leader = True
-        while None not in answers and waited_seconds < patience_seconds:
-            if len(answers) == asked_count:
-                asked_count += 1
-                self.read(answers.append)
-                self.flush()
-            before = self._now()
-            await trio.sleep(POLL_SECONDS)
-            # A pause of this process says nothing about the leader.
-            waited_seconds += min(self._now() - before, 10 * POLL_SECONDS)
-            state = machine.state
-            is_receiving = state.leader_heard_at > state.leader_message_at
-            if replica.leader_id and (replica.last_applied < replica.leader_commit_index or is_receiving):
-                waited_seconds = 0.0
-        replica.is_asking_leader = False
-        if None not in answers and not machine.state.is_removed:
-            _logger.warning(
-                "no leader answers, so this node serves the data that it has: index=%d", replica.last_applied
-            )
+    def _read_at_once(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
+        self.read(confirmed)
+        self.flush()
 
     def mute(self) -> None:
         """Stop sending messages to peers."""
@@ -489,7 +432,7 @@ class RaftDriver:
     def stop(self) -> None:
         """Stop applying entries, and complete all pending writes with their outcome or an error."""
         self._is_stopped = True
-        self._complete_writes(self.replica.last_applied)
+        self.outcomes.complete(self.replica.last_applied)
         self.replica.stop("the node stopped before the write was confirmed")
 
     async def _follow_log(self) -> None:
@@ -542,11 +485,11 @@ class RaftDriver:
         replica = self.replica
         before = replica.last_applied
         self._is_applying = True
-        self._applying_since = self._now()
+        self.outcomes.applying_since = since = self._now()
         if self._replay is not None:
             self._replay.check_before()
         try:
-            replica.apply_some(self._applying_since)
+            replica.apply_some(since)
         except (LogError, ApplyFailed):
             raise
         except Exception as error:
@@ -558,7 +501,7 @@ class RaftDriver:
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
         if replica.last_applied != before:
             now = self._now()
-            self.applying_seconds += now - self._applying_since
+            self.applying_seconds += now - since
             self._note_applied(now)
             if not replica.machine.is_alone:  # a single voter commits its whole log when it starts
                 self._stores_commit_at = now + COMMIT_IDLE_SECONDS
@@ -569,7 +512,7 @@ class RaftDriver:
 
     def _note_applied(self, now: float) -> None:
         self._update_leader()
-        is_awaited = self.replica.machine.leading is not None or bool(self._invisible_outcomes) or self._has_listeners()
+        is_awaited = self.replica.machine.leading is not None or bool(self._invisible) or self._has_listeners()
         self._visibility.applied(self.replica.last_applied, now, is_awaited=is_awaited)
         self._wake_waiters()
 
@@ -619,8 +562,8 @@ class RaftDriver:
 
     def _advance(self) -> None:
         """Complete the visible writes, and pass on the new ones."""
-        if self._invisible_outcomes and self._invisible_outcomes[0][0] <= self._visibility.index:
-            self._complete_writes(self._visibility.index)
+        if self._invisible and self._invisible[0][0] <= self._visibility.index:
+            self.outcomes.complete(self._visibility.index)
         if self.replica.has_to_flush:
             self.replica.flush(self._now())
         self._send_and_set_timer()
@@ -659,29 +602,6 @@ class RaftDriver:
             self._has_leader = not self._has_leader
             change = self._stalls.end_delay if self._has_leader else self._stalls.begin_delay
             change(NO_LEADER, self._now())
-
-    def _complete_writes(self, visible_index: int) -> None:
-        waiting = self._invisible_outcomes
-        has_waited = bool(self.replica.machine.peers) and bool(waiting) and waiting[0][0] <= visible_index
-        if has_waited and self._now() - waiting[0][2] >= limits.DELAY_SECONDS:
-            self._record_delay("not all members had applied the change", waiting[0][2])
-        while waiting and waiting[0][0] <= visible_index:
-            _, pairs, self.completed_write_applied_at = first = waiting[0]
-            _complete_all(pairs)
-            if waiting and waiting[0] is first:  # a callback that proposes a write has continued with these pairs
-                waiting.popleft()
-
-    def _record_delay(self, cause: str, started: float, *, vague: bool = False) -> None:
-        if self._stalls is not None:
-            self._stalls.record_delay(cause, started, self._now(), is_specific=not vague)
-
-
-def _complete_all(results: _Results) -> None:
-    for write, result in results:
-        try:
-            write.complete(result if type(result) is not list else read_outcome(result))
-        except Exception:
-            _logger.exception("the callback of a write failed")
 
 
 def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:

@@ -150,7 +150,7 @@ class Traces:
         if isinstance(result, NacosCoreError):
             self._add_span("log", parent, started_ns, ended_ns, is_error=True)
         else:
-            waited_ns = int((trio.current_time() - self._raft.completed_write_applied_at) * 1e9)
+            waited_ns = int((trio.current_time() - self._raft.outcomes.completed_write_applied_at) * 1e9)
             applied_ns = min(max(started_ns, ended_ns - waited_ns), ended_ns)
             self._add_span("log", parent, started_ns, applied_ns)
             self._add_span("replication", parent, applied_ns, ended_ns)
