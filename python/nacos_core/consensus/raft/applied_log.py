@@ -20,7 +20,7 @@ APPLY_BYTES: Final = 4 * 1024 * 1024
 
 
 class AppliedLog(ABC):
-    """The base of ``Replica``, which decides when entries are applied. It begins with the snapshot of the log."""
+    """A base of ``Replica``, which decides when entries are applied. It begins with the snapshot of the log."""
 
     def __init__(
         self,

@@ -5,30 +5,23 @@ messages in its outbox. The trio driver and the simulation run the same rules th
 """
 
 from collections.abc import Callable, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.consensus.raft import entries, eras, snapshots
-from nacos_core.consensus.raft.applied_log import APPLY_BYTES, AppliedLog
+from nacos_core.consensus.raft import entries, snapshots
+from nacos_core.consensus.raft.applied_log import APPLY_BYTES
 from nacos_core.consensus.raft.configuration import Configuration, MemberChange
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
     Committed,
     ConfigurationChanged,
     Effect,
-    EntriesUnreadable,
-    InstallKeptSnapshot,
-    KeepSnapshotPiece,
     ProposalRefused,
     ReadIndexResult,
     Removed,
     RoleChanged,
     Send,
-    SendSnapshot,
-    SnapshotWanted,
-    TookOver,
     Transferring,
 )
 from nacos_core.consensus.raft.entries import Entry
@@ -43,7 +36,6 @@ from nacos_core.consensus.raft.events import (
     Received,
     Receiving,
     RepairRequested,
-    SnapshotInstalled,
     Started,
     TakeoverRequested,
     Tick,
@@ -51,16 +43,14 @@ from nacos_core.consensus.raft.events import (
     Withdrawn,
 )
 from nacos_core.consensus.raft.interfaces import Listener, StateMachine
-from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.pending_writes import Complete, Deliver, PendingWrites, deliver_at_once
 from nacos_core.consensus.raft.policy import Policy
-from nacos_core.consensus.raft.progress import ProgressState
+from nacos_core.consensus.raft.snapshot_keeper import SnapshotKeeper
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
-from nacos_core.replication.stream import Sliceable
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
@@ -78,7 +68,7 @@ UNCOMMITTED_ENTRIES_MAX: Final = 100_000
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
 
 
-class Replica(AppliedLog):
+class Replica(SnapshotKeeper):
     """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
 
     ``snapshots.Schedule`` explains ``snapshot_log_bytes`` and ``trailing_entries_count``. ``watch_loading`` returns the
@@ -118,10 +108,7 @@ class Replica(AppliedLog):
         )
         self.wall_clock = wall_clock
         self._listener = listener or Listener()
-        self.disk_full = ""
-        """The error of the log while the disk is full, else ""."""
         self._full_since = 0.0
-        self._no_room_for_snapshot = ""
         self.is_asking_leader = False
         """Set by the driver while this node starts and waits for a leader's commit index."""
         self.has_news = False
@@ -139,11 +126,6 @@ class Replica(AppliedLog):
         self.synced_ticket = 0
         """The log's operations up to here are known to be durable."""
         self._held: list[Send] = []
-        self._outbox: list[tuple[str, ReplicaMessage]] = []
-        self._jobs: list[Job] = []
-        self._incoming = snapshots.Incoming()
-        self._to_restore: RestoreSnapshot | BeginEra | None = None
-        self._outgoing = snapshots.Outgoing()
 
     # --- state -----------------------------------------------------------------------------------------------------
 
@@ -187,11 +169,6 @@ class Replica(AppliedLog):
     def has_lost_entries(self) -> bool:
         """Whether this node was started from an older copy of its log, and has not caught up yet."""
         return self.machine.has_lost_entries
-
-    @property
-    def is_repairing(self) -> bool:
-        """Whether the applied state is wrong and waits for a snapshot of the leader; see ``repair``."""
-        return bool(self.machine.state.wanted_snapshot_index)
 
     def find_used_incarnation(self) -> int:
         """Return the incarnation of an earlier start that is not below the present one; 0 if there is none."""
@@ -391,42 +368,10 @@ class Replica(AppliedLog):
         if self._schedule.is_due:
             self._try_snapshot(now)
 
-    def find_divergence(self, incoming: Configuration | None) -> eras.Divergence | None:
-        """Return where this log has changes that the snapshot with this configuration may lack, if it has any."""
-        own = self.machine.state.configuration
-        if own is None or incoming is None:
-            return None
-        return eras.find_divergence(self._log, own.takeovers, incoming.takeovers)
-
-    @property
-    def is_saving(self) -> bool:
-        """Whether a snapshot is being saved."""
-        return self._schedule.is_saving
-
-    def take_snapshot(self, dropped_index: int | None = None) -> bool:
-        """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
-
-        With ``dropped_index``, take it in any case, and keep no applied entry up to that index.
-
-        Raises:
-            NotReady: a snapshot is already being taken or installed.
-        """
-        if not self._may_take_snapshot():
-            raise NotReady("a snapshot is being taken or installed already, try again later")
-        if dropped_index is None and self.last_applied <= self._log.snapshot_index and not self._schedule.is_damaged:
-            return False
-        self._take_snapshot(dropped_index=dropped_index or 0)
-        return True
-
     def take_outbox(self) -> list[tuple[str, ReplicaMessage]]:
         """Return and clear the messages to send, with their receivers."""
         outbox, self._outbox = self._outbox, []
         return outbox
-
-    def take_jobs(self) -> list[Job]:
-        """Return and clear the jobs to run in the background."""
-        jobs, self._jobs = self._jobs, []
-        return jobs
 
     def stop(self, reason: str) -> None:
         """Fail all pending writes, reads and membership changes because the node stops."""
@@ -435,56 +380,6 @@ class Replica(AppliedLog):
         changes, self._changes = self._changes, {}
         for complete in changes.values():
             complete(NotReady(reason))
-
-    # --- finished jobs ---------------------------------------------------------------------------------------------
-
-    def snapshot_loaded(self, snapshot: tuple[int, int, Sliceable] | None) -> None:
-        """Finish ``LoadSnapshot`` with index, term and data of the snapshot."""
-        self._outgoing.loaded(snapshot)
-        self._outbox += self._outgoing.take_pieces()
-
-    def snapshot_unreadable(self) -> None:
-        """Finish a failed ``LoadSnapshot``. The next request of a follower gets a new snapshot of the applied state."""
-        self._outgoing.loaded(None)
-        self._schedule.is_damaged = True
-
-    def snapshot_saved(self, size_bytes: int) -> None:
-        """Finish ``SaveSnapshot``."""
-        self._schedule.saved(size_bytes)
-        self._restore_unless_saving()
-
-    def snapshot_not_saved(self, now: float) -> None:
-        """Finish a failed ``SaveSnapshot``. The previous snapshot remains valid; a new one is taken after a delay."""
-        self._schedule.not_saved(now)
-        self._restore_unless_saving()
-
-    def snapshot_delayed(self, cause: str) -> None:
-        """Record that ``RestoreSnapshot`` waits for disk space."""
-        self.disk_full = self._no_room_for_snapshot = cause
-
-    def snapshot_installed(self, job: RestoreSnapshot, now: float) -> None:
-        """Finish ``RestoreSnapshot``. Raise ValueError if the snapshot cannot be read and the node must stop."""
-        job.data.clear()
-        self._restore()
-        self._no_room_for_snapshot, self.disk_full = "", self._log.full or ""
-        assert self.last_applied == job.index, "the snapshot must end with the entry that the job names"
-        assert self.applied_configuration is not None, "a snapshot from a leader must contain a configuration"
-        payload = self.applied_configuration[1].encode()
-        self._step(SnapshotInstalled(job.index, job.term, payload), now)
-        results = self.sessions.results(self.node_id, self._incarnation)
-        for sequence in self._writes.open_sequences():
-            if sequence in results:
-                self._writes.applied(sequence, results[sequence])
-        self._call_if_due()
-
-    def era_begun(self, job: BeginEra, size_bytes: int, now: float) -> None:
-        """Finish ``BeginEra``. The state is already that of the snapshot."""
-        self.last_applied = job.index
-        self._know_configuration(job.index, job.configuration)
-        self._schedule.restored(size_bytes)
-        self._no_room_for_snapshot, self.disk_full = "", self._log.full or ""
-        self._step(SnapshotInstalled(job.index, job.term, job.configuration.encode()), now)
-        self._call_if_due()
 
     # --- writes ----------------------------------------------------------------------------------------------------
 
@@ -558,28 +453,10 @@ class Replica(AppliedLog):
                 self._complete_change(change_id, refusal)
             case Transferring():
                 self._writes.extend(now)
-            case SnapshotWanted(index):
-                if self.last_applied >= index:
-                    self._try_snapshot(now)
-            case EntriesUnreadable(index, cause):
-                if self.last_applied >= index:
-                    self._try_snapshot(now, cause)
-            case SendSnapshot() if self._schedule.is_damaged:
-                self._try_snapshot(now)  # the leader asks again
-            case SendSnapshot():
-                if self._outgoing.request_piece(effect, self._log.snapshot_index):
-                    self._jobs.append(LoadSnapshot())
-                self._outbox += self._outgoing.take_pieces()
-            case KeepSnapshotPiece(offset, data):
-                self._incoming.keep(offset, data)
-            case InstallKeptSnapshot(index, term):
-                self._to_restore = RestoreSnapshot(index, term, self._incoming.take())
-                self._restore_unless_saving()
-            case TookOver(term, supporter_ids):
-                self._to_restore = self._prepare_era(term, supporter_ids, now)
-                self._restore_unless_saving()
             case Removed():
                 self._listener.removed()
+            case _:
+                self._carry_out_for_snapshots(effect, now)
 
     def _handle_own_removal(self, index: int, now: float) -> None:
         # A leader that removed itself has the entry in its own log, and no member tells it after a restart.
@@ -596,52 +473,3 @@ class Replica(AppliedLog):
         complete = self._changes.pop(change_id)
         configuration = self.machine.state.configuration
         complete(MembershipRefused(refusal) if refusal or configuration is None else configuration)
-
-    # --- snapshots -------------------------------------------------------------------------------------------------
-
-    def _try_snapshot(self, now: float, damage: str = "") -> None:
-        if now >= self._schedule.retry_at and self._may_take_snapshot():
-            self._take_snapshot(damage)
-
-    def _may_take_snapshot(self) -> bool:
-        return not (self._schedule.is_saving or self.machine.state.is_installing or self.is_repairing)
-
-    def _take_snapshot(self, damage: str = "", dropped_index: int = 0) -> None:
-        frozen = self.freeze()
-        self._schedule.begin()
-        compact_index = frozen.index if damage else self._schedule.compact_index(self._log, frozen.index, dropped_index)
-        self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode, damage))
-
-    def _prepare_era(self, term: int, supporter_ids: tuple[str, ...], now: float) -> BeginEra:
-        log, before = self._log, self.machine.state.configuration
-        assert before is not None, "only a member campaigns"
-        takeover = eras.Takeover(
-            site=before.site_of(self.node_id),
-            last_index=log.last_index,
-            last_term=log.last_term,
-            certain_index=self.commit_index,
-            stamp_ms=self.last_stamp_ms,
-            supporter_ids=supporter_ids,
-            former_ids=tuple(sorted(self.machine.far)),
-        )
-        self.apply_rest(now)
-        self._state_machine.begin_era(eras.era_of(term))
-        index, configuration = eras.find_first_index(takeover, term), before.taken_over(takeover)
-        head = msgspec.structs.replace(
-            self._describe(), index=index, configuration_index=index, configuration=configuration
-        )
-        return BeginEra(index, term, configuration, partial(snapshots.encode, head, self._state_machine.freeze()))
-
-    def _restore_unless_saving(self) -> None:
-        # The log rejects a snapshot older than its latest one, so the snapshot being saved must be finished first.
-        if self._to_restore is not None and not self._schedule.is_saving:
-            self._jobs.append(self._to_restore)
-            self._to_restore = None
-
-    def _drop_outgoing_snapshot_if_unused(self) -> None:
-        """Free the memory of the outgoing snapshot once no follower needs it."""
-        leading = self.machine.leading
-        if leading is None or all(
-            progress.pace is not ProgressState.SNAPSHOT for progress in leading.progress.values()
-        ):
-            self._outgoing.drop()
