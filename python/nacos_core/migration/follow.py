@@ -165,9 +165,11 @@ class Follower:
         self._ids = self._ids or await run_all(Server.cluster_id, self._servers)
         # Each copier lists its target, which is the source of the other one.
         second, first = await run_all(lambda copier: copier.list_target(namespace), copiers)
-        before = self._listed.get(namespace)
+        listed, before = (first, second), self._listed.get(namespace)
+        # The first comparison has no earlier lists, so the state says what may have disappeared meanwhile.
         known = self._state.keys(namespace) if before is None else []
-        for number, (own, other) in enumerate(((first, second), (second, first))):
+        for number in (0, 1):
+            own, other = listed[number], listed[1 - number]
             last_own, last_other = ({}, {}) if before is None else (before[number], before[1 - number])
             changed = {
                 key: each
@@ -175,19 +177,31 @@ class Follower:
                 if (each, other.get(key)) != (last_own.get(key), last_other.get(key))
             }
             await copiers[number].copy_listed(namespace, changed, other)
-            missing = [key for key in known or last_own if key not in own]
-            target = _address(self._servers[1 - number])
-            is_most = len(missing) >= _LOSS_COUNT_MIN and len(missing) * 2 > len(known or last_own)
-            if is_most or (missing and await self._may_be_replaced(number, is_empty_at_start=bool(known) and not own)):
-                bases = self._state.get(namespace, missing)
-                self._state.set(namespace, {key: each._replace(is_doubted=True) for key, each in bases.items()})
-                reason = f"{len(missing)} configurations disappeared at once: they stay on the other server"
-                self._notify(Event("refused", "configuration", namespace, target, reason))
-            elif missing:
-                for key in await copiers[number].remove_missing(namespace, missing, other):
-                    self._notify(Event("removed", "configuration", "/".join((namespace, *key)), target))
-            self._print(self._reports[number], target)
-        self._listed[namespace] = first, second
+            expected = known or last_own
+            missing = [key for key in expected if key not in own]
+            if missing:
+                is_most = len(missing) >= _LOSS_COUNT_MIN and len(missing) * 2 > len(expected)
+                if is_most or await self._may_be_replaced(number, is_empty_at_start=bool(known) and not own):
+                    self._keep_missing(namespace, number, missing)
+                else:
+                    await self._remove_missing(namespace, number, missing, other)
+            self._print(self._reports[number], self._target_of(number))
+        self._listed[namespace] = listed
+
+    def _target_of(self, number: int) -> str:
+        """Return the address of the server that gets the copies of this one."""
+        return _address(self._servers[1 - number])
+
+    def _keep_missing(self, namespace: str, number: int, missing: list[Key]) -> None:
+        """Keep the copies of configurations that a server has probably lost, and not removed."""
+        bases = self._state.get(namespace, missing)
+        self._state.set(namespace, {key: each._replace(is_doubted=True) for key, each in bases.items()})
+        reason = f"{len(missing)} configurations disappeared at once: they stay on the other server"
+        self._notify(Event("refused", "configuration", namespace, self._target_of(number), reason))
+
+    async def _remove_missing(self, namespace: str, number: int, missing: list[Key], other: dict[Key, Listed]) -> None:
+        for key in await self._copiers[number].remove_missing(namespace, missing, other):
+            self._notify(Event("removed", "configuration", "/".join((namespace, *key)), self._target_of(number)))
 
     async def _may_be_replaced(self, number: int, *, is_empty_at_start: bool) -> bool:
         """Return whether another server may have taken the address of this one. Its lists would show no removals."""

@@ -98,24 +98,32 @@ class Remover:
         """Return what only the target has, if a run that the state does not know may have copied it."""
         if self._source.is_partial or self.gap:
             return []
-        has_data = any(keys for (kind, _), keys in self._ledger.seen.items() if kind != "namespaces")
-        if not has_data and not self._ledger.known:
+        if not self._has_seen_data() and not self._ledger.known:
             self._state.admit_unknown_run()  # an empty source may have taken the place of another one
         is_suspect, found = self._state.has_unknown_run(), list[Item]()
-        for kind in kinds:
-            namespaces_of_kind = [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied
-            for namespace in namespaces_of_kind:
-                if not self._state.is_surveyed(kind, namespace) and (is_suspect or self._target.is_own):
-                    found += filter(is_wanted, await self._list_unknown(kind, namespace))
-        found = await self._confirm(found)
+        if is_suspect or self._target.is_own:
+            found = await self._list_unsurveyed(kinds, copied)
+            found = await self._confirm(list(filter(is_wanted, found)))
         if is_suspect:
             for each in found:
                 self._state.put(each, UNKNOWN)
         elif found:
             self._report.note(f"no earlier run is known, so what only the target has stays: {_join(found)}")
         for kind in kinds:
-            self._state.set_surveyed(kind, [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied)
+            self._state.set_surveyed(kind, _namespaces_of(kind, copied))
         return found if is_suspect else []
+
+    def _has_seen_data(self) -> bool:
+        return any(keys for (kind, _), keys in self._ledger.seen.items() if kind != "namespaces")
+
+    async def _list_unsurveyed(self, kinds: list[str], copied: Collection[str]) -> list[Item]:
+        """Return the objects that only the target has, in the places that no earlier run has surveyed."""
+        found: list[Item] = []
+        for kind in kinds:
+            for namespace in _namespaces_of(kind, copied):
+                if not self._state.is_surveyed(kind, namespace):
+                    found += await self._list_unknown(kind, namespace)
+        return found
 
     async def _list_unknown(self, kind: str, namespace: str) -> list[Item]:
         try:
@@ -150,15 +158,26 @@ class Remover:
             return
         dependents = [each for each in held.dependents if each not in self._removed]
         if item.kind == "services" and dependents:
-            # Nacos drops a service when its last instance has moved. Persistent instances are named on their own.
-            if not any(self._state.find(each) for each in dependents):
-                self._state.drop(item)
-                self._report.note(f"the source no longer has the service {item.name}: it stays for its instances")
-        elif obstacle := self._find_obstacle(item, base, held, dependents):
+            self._keep_service(item, dependents)
+        else:
+            await self._remove_if_certain(item, base, held, dependents, is_emptied=is_emptied)
+
+    def _keep_service(self, item: Item, instances: list[Item]) -> None:
+        # Nacos drops a service when its last instance has moved. Persistent instances are named on their own.
+        if not any(self._state.find(each) for each in instances):
+            self._state.drop(item)
+            self._report.note(f"the source no longer has the service {item.name}: it stays for its instances")
+
+    async def _remove_if_certain(
+        self, item: Item, base: Base, held: Held, dependents: list[Item], *, is_emptied: bool
+    ) -> None:
+        obstacle = self._find_obstacle(item, base, held, dependents)
+        doubt = self._find_doubt(base, is_emptied=is_emptied)
+        if obstacle:
             self._refuse(item, f"the source does not have it, but {obstacle} ({_BY_HAND})")
         elif self.gap:
             self._refuse(item, f"the source did not show it, but was not read completely: {self.gap}")
-        elif (doubt := self._find_doubt(base, is_emptied=is_emptied)) and self._options.missing != "remove":
+        elif doubt and self._options.missing != "remove":
             self._state.put(item, base._replace(is_doubted=True))
             self._refuse(item, f"the source no longer has it, but {doubt} ({_BY_OPTION})")
         else:
@@ -192,6 +211,11 @@ class Remover:
 
     def _refuse(self, item: Item, reason: str) -> None:
         self._report.add(_reported(item.kind), "refused", item.name, reason)
+
+
+def _namespaces_of(kind: str, copied: Collection[str]) -> Collection[str]:
+    """Return the namespaces that can have objects of a kind. Accounts and namespaces belong to none."""
+    return [""] if kind in (*ACCOUNT_KINDS, "namespaces") else copied
 
 
 def _find_emptied(known: Counter[str], missing: Counter[str]) -> set[str]:

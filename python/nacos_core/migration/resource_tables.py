@@ -3,6 +3,7 @@
 import base64
 import binascii
 import sqlite3
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
@@ -115,15 +116,9 @@ class ResourceTables:
 
     async def _load(self, resource: Resource, description: str, version: str, storage: str | None) -> Files:
         if resource.kind == "mcp":
-            keys = mcp_keys(resource.server_id, version).items()
-            return {path: text.encode() for path, (group, id) in keys if (text := self._find([group], [id]))}
+            return self._load_mcp_server(resource, version)
         if resource.kind == "agent":
-            content = self._get([CARD_GROUP], resource_keys.agent_data_ids(resource.name, version), "card")
-            first, *others = msgspec.json.decode(content)["callInterfaces"]
-            if others or first["protocol"] != "a2a":
-                raise InvalidParameter(NEUTRAL_AGENT)
-            registration = SERVICE if (first.get("endpointSourceOrder") or [""])[0] == "RUNTIME" else URL
-            return {CARD: msgspec.json.encode(first["nativeDescriptor"] | {"registrationType": registration})}
+            return self._load_agent(resource, version)
         groups = resource_keys.version_groups(resource.kind, resource.name, version)
 
         def get(path: str) -> str:
@@ -134,12 +129,22 @@ class ResourceTables:
         if resource.kind == "skill":
             files = {path: _decode(path, get(path)) for path in msgspec.json.decode(storage or "{}")["files"]}
             return files | Card(resource.name, description, get(SKILL.main)).read(SKILL)
-        main = msgspec.json.decode(get(AGENT_SPEC.main))
-        paths = [
-            f"resource_{file_id(each.get('type') or '', each['name'])}.json" for each in main.get("resources") or ()
-        ]
-        others = {each: msgspec.json.decode(get(each), type=CardFile) for each in paths}
-        return Card(content=msgspec.convert(main.get("content") or "", str), resource=others).read(AGENT_SPEC)
+        return _load_agent_spec(get)
+
+    def _load_mcp_server(self, resource: Resource, version: str) -> Files:
+        files = {}
+        for path, (group, data_id) in mcp_keys(resource.server_id, version).items():
+            if text := self._find([group], [data_id]):
+                files[path] = text.encode()
+        return files
+
+    def _load_agent(self, resource: Resource, version: str) -> Files:
+        content = self._get([CARD_GROUP], resource_keys.agent_data_ids(resource.name, version), "card")
+        first, *others = msgspec.json.decode(content)["callInterfaces"]
+        if others or first["protocol"] != "a2a":
+            raise InvalidParameter(NEUTRAL_AGENT)
+        registration = SERVICE if (first.get("endpointSourceOrder") or [""])[0] == "RUNTIME" else URL
+        return {CARD: msgspec.json.encode(first["nativeDescriptor"] | {"registrationType": registration})}
 
     def _read_cards(self, data_id: str, listed: Any) -> Resource:
         async def load(version: str) -> Files:
@@ -148,6 +153,14 @@ class ResourceTables:
         names = msgspec.convert([listed["name"], *(each["version"] for each in listed["versionDetails"])], list[str])
         versions = [ResourceVersion(each, "online", partial(load, each)) for each in names[1:]]
         return Resource("agent", names[0], versions, {"latest": listed["latestPublishedVersion"]})
+
+
+def _load_agent_spec(get: Callable[[str], str]) -> Files:
+    """Return the main file of an agent specification, and the files that it names."""
+    main = msgspec.json.decode(get(AGENT_SPEC.main))
+    paths = [f"resource_{file_id(each.get('type') or '', each['name'])}.json" for each in main.get("resources") or ()]
+    others = {each: msgspec.json.decode(get(each), type=CardFile) for each in paths}
+    return Card(content=msgspec.convert(main.get("content") or "", str), resource=others).read(AGENT_SPEC)
 
 
 def _decode(path: str, content: str) -> bytes:
