@@ -14,7 +14,7 @@ order, so the first one that is wrong decides the response.
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, lru_cache
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, TypeVar, cast
 
 import msgspec
 
@@ -161,6 +161,24 @@ class _Selection(msgspec.Struct, frozen=True):
     """Keys of the inputs that are no documents."""
 
 
+class _Source(NamedTuple):
+    """An input that may also come under another name, or in a header."""
+
+    key: object
+    header: str
+    names: tuple[str, ...]
+
+
+def _list_sources(inputs: list[Input], version: int) -> list[_Source]:
+    taken = {name for input in inputs for name in input.names_in(version)}
+    sources = []
+    for input in inputs:
+        names = (*input.names_in(version), *input.foreign_names(version, taken))
+        if input.header or len(names) > 1:
+            sources.append(_Source(input.key_in(version), input.header.lower(), names))
+    return sources
+
+
 class Plan:
     """The way to read a struct from requests to one version of the API.
 
@@ -171,7 +189,6 @@ class Plan:
     def __init__(self, parameters: type[Parameters], version: int) -> None:
         declared = declarations(parameters)
         inputs = [input for each in declared for input in each.inputs if version in input.versions]
-        taken = {name for input in inputs for name in input.names_in(version)}
         self._parameters = parameters
         self._inputs = {input.key_in(version): input for input in inputs}
         self._bodies = [each.body for each in declared if each.body is not None and each.body.schema is not None]
@@ -179,12 +196,7 @@ class Plan:
         self._defaults = [each.default for each in declared]
         self._keys = frozenset(self._inputs)
         self._selection = lru_cache(_SELECTIONS_COUNT_MAX)(self._select)
-        self._sources: list[tuple[object, str, tuple[str, ...]]] = []
-        """Inputs that may have another name or a header: key, header, names."""
-        for input in inputs:
-            names = (*input.names_in(version), *input.foreign_names(version, taken))
-            if input.header or len(names) > 1:
-                self._sources.append((input.key_in(version), input.header.lower(), names))
+        self._sources = _list_sources(inputs, version)
         self._other_names = {name for key, _, names in self._sources for name in names if name != key}
         self._headers = {header for _, header, _ in self._sources if header}
 

@@ -169,14 +169,21 @@ def judge_prospects(facts: Facts) -> Prospects:
     """
     if any(each.report is not None and each.report.is_current for each in facts.near):
         return Prospects.CERTAIN
-    voters = [each for each in facts.near if each.is_voter or each.is_standby]
-    majority = (len(voters) + (facts.is_voter or facts.is_standby)) // 2 + 1
-    able = [each for each in voters if each.report is None or each.report.has_leader]
-    if sum(not (each.has_left or each.is_refused) for each in able) >= majority:
+    able, majority = _find_able_voters(facts)
+    without_any_sign = [each for each in able if not each.has_left and not each.is_refused]
+    if len(without_any_sign) >= majority:
         return Prospects.POSSIBLE
     # Either sign alone may deceive: a member that has left may have started again behind a partition.
-    is_thinkable = sum(not (each.has_left and each.is_refused) for each in able) >= majority
-    return Prospects.UNLIKELY if is_thinkable else Prospects.NONE
+    without_both_signs = [each for each in able if not (each.has_left and each.is_refused)]
+    return Prospects.UNLIKELY if len(without_both_signs) >= majority else Prospects.NONE
+
+
+def _find_able_voters(facts: Facts) -> tuple[list[Peer], int]:
+    """Return the other voters of this site that may have a leader, and the size of a majority of the site."""
+    voters = [each for each in facts.near if each.is_voter or each.is_standby]
+    own_count = 1 if facts.is_voter or facts.is_standby else 0
+    able = [each for each in voters if each.report is None or each.report.has_leader]
+    return able, (len(voters) + own_count) // 2 + 1
 
 
 def _describe_missing_leader(facts: Facts) -> Trouble:

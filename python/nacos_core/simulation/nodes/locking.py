@@ -120,19 +120,7 @@ def check_locks(history: History, ledger: Ledger) -> None:
         claims.follow(record)
     calls = [call for call in history.calls if call.kind == "acquire"]
     for call in calls:
-        index = ledger.acquisitions.get((call.key, call.held_ms), 0)
-        line = ledger.find(index)
-        if call.is_refused and line is not None:
-            raise Violation(
-                "Refused Is Not Done", f"{call.key} was refused to client {call.client}, but it is entry {index}"
-            )
-        if call.returned_at is None:
-            continue
-        if line is None or line.expected != call.result:
-            raise Violation(
-                "Acknowledged Stays",
-                f"client {call.client} got token {call.result} for {call.key}; the log has {line}",
-            )
+        _check_result(call, ledger)
     granted = [call for call in calls if call.returned_at is not None and call.result]
     for call in granted:
         known_token = max((one.result for one in granted if one.key == call.key and _is_before(one, call)), default=0)
@@ -141,6 +129,23 @@ def check_locks(history: History, ledger: Ledger) -> None:
                 "Tokens Rise",
                 f"client {call.client} got token {call.result} for {call.key} when {known_token} was known",
             )
+
+
+def _check_result(call: Call, ledger: Ledger) -> None:
+    """Check that the log explains the response to a request for a lock."""
+    index = ledger.acquisitions.get((call.key, call.held_ms), 0)
+    line = ledger.find(index)
+    if call.is_refused and line is not None:
+        raise Violation(
+            "Refused Is Not Done", f"{call.key} was refused to client {call.client}, but it is entry {index}"
+        )
+    if call.returned_at is None:
+        return
+    if line is None or line.expected != call.result:
+        raise Violation(
+            "Acknowledged Stays",
+            f"client {call.client} got token {call.result} for {call.key}; the log has {line}",
+        )
 
 
 def _is_before(one: Call, other: Call) -> bool:
