@@ -129,7 +129,7 @@ def _read_mode(kind: str, given: dict[str, str], options: dict[str, str]) -> str
 
 def _read_switches(given: dict[str, str]) -> dict[str, bool]:
     """Return the given ones of ``_SWITCHES``. One without a value is on."""
-    switches = {}
+    switches: dict[str, bool] = {}
     for name in _SWITCHES:
         if name in given:
             if given[name].lower() not in ("true", "false", ""):
