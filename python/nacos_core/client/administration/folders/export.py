@@ -4,7 +4,9 @@ import os
 from collections import Counter
 from collections.abc import Collection
 from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TypeAlias
 
 from nacos_core.client.administration.folders import checkout, line_ends, plan
 from nacos_core.client.administration.folders.plan import Current
@@ -30,72 +32,118 @@ from nacos_core.seeds.reading import check_config, check_namespace
 from nacos_core.seeds.values import SeedValue, ValueKey, write_values
 from nacos_core.system.platforms import PLATFORM
 
+_Item: TypeAlias = dict[str, str | None]
+
 _SUSPECTS_COUNT = 20
 """The search for secrets is slow, and the warning names only a few files. So it ends when it has found this many."""
 _WINDOWS_PATH_CHARACTERS_MAX = 247
 """Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
 
 
+@dataclass
+class _Read:
+    """The data of a server."""
+
+    configs: dict[str, dict[Key, Current]] = field(default_factory=dict)
+    values: dict[str, dict[str, SeedValue]] = field(default_factory=dict)
+    """Both by namespace."""
+    with_secrets: set[Key] = field(default_factory=set)
+
+
 async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool) -> ExportedFolder:
     """Write all namespaces, or only one. Nothing is written until all are read."""
-    admin = remote.admin
     checkout.check_root(root)
     folder = _read_target(root)
-    server = await open_server(admin)
-    namespaces = await _list_namespaces(server) if only is None else [namespace_of(only)]
-    found, values = {}, dict[str, dict[str, SeedValue]]()
+    server = await open_server(remote.admin)
+    read = _Read(await _read_configs(server, await _list_namespaces(server) if only is None else [namespace_of(only)]))
+    if await server.has_values():
+        await _read_values(remote, read)
+    is_complete = _drop_impossible(folder, read.configs)
+    common = [base for base, members in folder.common.items() if not read.configs.keys().isdisjoint(members)]
+    for base in (*(locate_configs(root, each) for each in read.configs), *common):
+        checkout.check_no_links(base, root)
+    if only is not None:
+        await _refuse_unknown_namespace(remote, only, read)
+
+    count = 0
+    for namespace, current in read.configs.items():
+        written = _export_namespace(folder, namespace, read, prunes=prunes)
+        count += len(written)
+        is_complete &= len(written) == len(current)
+        _search_secrets(written, read.with_secrets)
+    for base in common:
+        is_complete &= _write_common(server, folder, base, read.configs, prunes=prunes)
+    if read.with_secrets:
+        _warn_of_secrets(read)
+    return ExportedFolder(list(read.configs), count, is_complete)
+
+
+async def _read_configs(server: Server, namespaces: list[str]) -> dict[str, dict[Key, Current]]:
+    found: dict[str, dict[Key, Current]] = {}
     for each in namespaces:
         try:
             found[each] = await plan.read_configs(server, await plan.list_keys(server, each))
         except AccessDenied:
-            if not found and each == namespaces[-1]:
+            if not found and each == namespaces[-1]:  # an export of nothing is a failure
                 raise
             warn(f"{each} is not written: the user may not read all of it")
-    with_secrets = set[Key]()
-    with_values = list(found) if await server.has_values() else []
-    for each in with_values:
+    return found
+
+
+async def _read_values(remote: Remote, read: _Read) -> None:
+    for each in read.configs:
         try:
-            listed = await list_values(admin, each)
+            listed = await list_values(remote.admin, each)
         except AccessDenied:
             warn(f"the values of {each} are not written: the user may not read them")
             continue
-        values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
+        read.values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
         if any(it.is_secret for it in listed):
-            with_secrets.update(await find_secret_texts(admin, each))
-    obstacles = {each: why for each in found if (why := _find_obstacle(folder, each, found))}
+            read.with_secrets.update(await find_secret_texts(remote.admin, each))
+
+
+def _drop_impossible(folder: SeedFolder, found: dict[str, dict[Key, Current]]) -> bool:
+    """Remove the namespaces for which this system can have no folder. Return whether all have stayed."""
+    obstacles = {each: _find_obstacle(folder, each, found) for each in found}
     for each, why in obstacles.items():
-        warn(f"{each} is not written: {why}")
-        del found[each]
-    common = {base: members for base, members in folder.common.items() if not found.keys().isdisjoint(members)}
-    for base in (*(locate_configs(root, each) for each in found), *common):
-        checkout.check_no_links(base, root)
-    if (
-        only is not None
-        and not any((*found.values(), *values.values()))
-        and (missing := await explain_missing(remote, only))
-    ):
+        if why:
+            warn(f"{each} is not written: {why}")
+            del found[each]
+    return not any(obstacles.values())
+
+
+async def _refuse_unknown_namespace(remote: Remote, namespace: str, read: _Read) -> None:
+    """Servers answer for an unknown namespace as for an empty one, so a typing error would look like a success."""
+    is_empty = not any((*read.configs.values(), *read.values.values()))
+    if is_empty and (missing := await explain_missing(remote, namespace)):
         raise NotFound(missing)
-    count, is_complete = 0, not obstacles
-    for namespace, current in found.items():
-        configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
-        is_complete &= len(configs) == len(current)
-        if configs or not current:
-            _write_namespace(folder, namespace, configs, prunes=prunes)
-            if namespace in values:
-                _write_values(folder, namespace, values[namespace], prunes=prunes)
-        count += len(configs)
-        for key, it in configs.items():
-            if len(with_secrets) < _SUSPECTS_COUNT and hiding.hide(it.content, it.type, it.data_id) != it.content:
-                with_secrets.add(key)
-    for base in common:
-        is_complete &= _write_common(server, folder, base, found, prunes=prunes)
-    if with_secrets:
-        remedy = "check the lines that `nacos-core value extract --dry-run` names" if values else "check them"
-        names = name_some(sorted(map("/".join, with_secrets)))
-        more = " or more" if len(with_secrets) >= _SUSPECTS_COUNT else ""
-        finding = f"{len(with_secrets)}{more} of the files have secrets, or settings that look like secrets"
-        warn(f"{finding}: {remedy} before you commit {names}")
-    return ExportedFolder(list(found), count, is_complete)
+
+
+def _export_namespace(folder: SeedFolder, namespace: str, read: _Read, *, prunes: bool) -> dict[Key, Config]:
+    """Write a namespace, and return its configurations that a folder can have."""
+    current = read.configs[namespace]
+    configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
+    if configs or not current:  # if all are invalid, the id of the namespace may be the cause
+        _write_namespace(folder, namespace, configs, prunes=prunes)
+        if namespace in read.values:
+            _write_values(folder, namespace, read.values[namespace], prunes=prunes)
+    return configs
+
+
+def _search_secrets(configs: dict[Key, Config], with_secrets: set[Key]) -> None:
+    for key, config in configs.items():
+        if len(with_secrets) >= _SUSPECTS_COUNT:
+            return
+        if hiding.hide(config.content, config.type, config.data_id) != config.content:
+            with_secrets.add(key)
+
+
+def _warn_of_secrets(read: _Read) -> None:
+    remedy = "check the lines that `nacos-core value extract --dry-run` names" if read.values else "check them"
+    names = name_some(sorted(map("/".join, read.with_secrets)))
+    more = " or more" if len(read.with_secrets) >= _SUSPECTS_COUNT else ""
+    finding = f"{len(read.with_secrets)}{more} of the files have secrets, or settings that look like secrets"
+    warn(f"{finding}: {remedy} before you commit {names}")
 
 
 def write_new_folder(root: Path, configs: dict[Key, Config], values: dict[ValueKey, SeedValue]) -> bool:
@@ -212,30 +260,54 @@ def _write_configs(
 ) -> None:
     """Write a ``configs`` folder. The files and items of ``undecided`` stay as they are."""
     base.mkdir(parents=True, exist_ok=True)
-    metadata, ignored = base / archive.METADATA_V2, Ignored(folder.path)
     old_paths = {key: path for key, path in folder.paths.items() if key[0] == namespace and folder.bases[key] == base}
-    kept = set(undecided)
-    for key in sorted(old_paths.keys() - configs.keys() - kept):
-        if not prunes or ignored.find_source(old_paths[key]):
-            remedy = "Git ignores its file, so it stays" if prunes else f"{option('--prune', 'prune=True')} deletes it"
-            warn(f"{'/'.join(key)} is only in the folder: {remedy}")
-            kept.add(key)
+    surplus = {key: path for key, path in old_paths.items() if key not in configs and key not in undecided}
+    kept = {*undecided, *_choose_kept(folder, surplus, prunes=prunes)}
     paths = _choose_paths(base, configs, {key: old_paths[key] for key in old_paths if key in configs or key in kept})
     for key, path in old_paths.items():
-        if path != metadata and key not in kept and paths.get(key) != path:
-            path.unlink()
-            if path.parent != base:
-                with suppress(OSError):  # if empty, it could pass for a new group that differs only in case
-                    path.parent.rmdir()
+        if key not in kept and paths.get(key) != path:
+            _remove_file(base, path)
     for key, path in paths.items():
         _write(path, configs[key].content)
-    items: dict[Key, dict[str, str | None]] = {key: dict(folder.items[key]) for key in kept if key in folder.items}
+    items: dict[Key, _Item] = {key: dict(folder.items[key]) for key in kept if key in folder.items}
     for key, config in configs.items():
-        items[key] = {"dataId": key[2], "group": key[1], "type": config.type, **by_api_name(config.attributes())}
-        if not config.values and "values" in folder.items.get(key, {}):
-            items[key]["values"] = "false"  # it confirms a text that looks like a reference
-        items[key]["encryptedDataKey"] = config.encrypted_data_key or None
-        items[key]["content"] = None if key in paths else config.content
+        items[key] = _describe(config, folder.items.get(key, {}), has_file=key in paths)
+    _write_metadata(base, items)
+
+
+def _choose_kept(folder: SeedFolder, surplus: dict[Key, Path], *, prunes: bool) -> list[Key]:
+    """Return the configurations that stay in the folder although the server lacks them, and warn of each."""
+    kept, ignored = [], Ignored(folder.path)
+    for key, path in sorted(surplus.items()):
+        if not prunes or ignored.find_source(path):  # Git could not bring an ignored file back
+            remedy = "Git ignores its file, so it stays" if prunes else f"{option('--prune', 'prune=True')} deletes it"
+            warn(f"{'/'.join(key)} is only in the folder: {remedy}")
+            kept.append(key)
+    return kept
+
+
+def _remove_file(base: Path, path: Path) -> None:
+    if path == base / archive.METADATA_V2:  # the content stands in the metadata, which is written again
+        return
+    path.unlink()
+    if path.parent != base:
+        with suppress(OSError):  # if empty, it could pass for a new group that differs only in case
+            path.parent.rmdir()
+
+
+def _describe(config: Config, old_item: Collection[str], *, has_file: bool) -> _Item:
+    """Return the item of a configuration in the metadata."""
+    item: _Item = {"dataId": config.data_id, "group": config.group, "type": config.type}
+    item.update(by_api_name(config.attributes()))
+    if not config.values and "values" in old_item:
+        item["values"] = "false"  # it confirms a text that looks like a reference
+    item["encryptedDataKey"] = config.encrypted_data_key or None
+    item["content"] = None if has_file else config.content
+    return item
+
+
+def _write_metadata(base: Path, items: dict[Key, _Item]) -> None:
+    metadata = base / archive.METADATA_V2
     if items:
         _write(metadata, "".join(metadata_yaml.write(items[key] for key in sorted(items))))
         (base / ".gitkeep").unlink(missing_ok=True)  # it would allow --prune to empty the namespace
