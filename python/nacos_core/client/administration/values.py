@@ -102,7 +102,8 @@ class Values:
             confirm: gets the plan. If it returns False, the result is that of a dry run.
         """
         require_core("building templates")
-        from nacos_core.client.administration.extraction.extract import Choice, extract
+        from nacos_core.client.administration.extraction.extract import extract
+        from nacos_core.client.administration.extraction.proposals import Choice
 
         remote = self._remote.on(terms)
         _check_dry_run(remote, dry_run)

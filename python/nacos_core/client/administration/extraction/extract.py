@@ -1,18 +1,16 @@
 """Moves the secrets of configurations into values, while clients get the same bytes."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from fnmatch import fnmatchcase
-from typing import Final, NamedTuple, Self
+from typing import Final
 
 import anyio
 import msgspec
 
 from nacos_core.client import values
-from nacos_core.client.administration.extraction.names import propose_name
-from nacos_core.client.administration.extraction.places import RESPELLED, Place, Source
+from nacos_core.client.administration.extraction.places import RESPELLED, Place, Source, Texts
+from nacos_core.client.administration.extraction.proposals import Choice, Proposal, Reference, select
 from nacos_core.client.administration.folders import plan as config_plan
 from nacos_core.client.administration.folders.plan import APPLY_PATH, Current, query_of
 from nacos_core.client.administration.folders.values import find_secret_texts
@@ -27,7 +25,7 @@ from nacos_core.client.http.api import AdminApi
 from nacos_core.client.spelling import option
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
-from nacos_core.errors import ConfigRefused, OutcomeUnknown, SettingsError
+from nacos_core.errors import ConfigRefused, OutcomeUnknown
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking.known_texts import find_known
 from nacos_core.formats.masking.secret_values import find_secrets
@@ -40,21 +38,6 @@ _IS_OF_REGISTRY: Final = "the AI registry writes this configuration, so it canno
 
 
 @dataclass(slots=True)
-class Proposal:
-    """A secret with the places that will refer to it."""
-
-    reference: tuple[str, str]
-    """The namespace, which is empty for the own one, and the name."""
-    is_new: bool
-    places: list[Place] = field(default_factory=list)
-
-    @property
-    def name(self) -> str:
-        """As a template has it."""
-        return "/".join(filter(None, self.reference))
-
-
-@dataclass(slots=True)
 class _Plan:
     """The plan for a namespace."""
 
@@ -64,22 +47,6 @@ class _Plan:
     templates: dict[Key, str] = field(default_factory=dict)
     left: list[Place] = field(default_factory=list)
     skipped_count: int = 0
-
-
-class Choice(NamedTuple):
-    """The patterns that select and rename secrets."""
-
-    only: Sequence[str]
-    skip: Sequence[str]
-    rename: list[tuple[str, tuple[str, str]]]
-    """Each pattern with the namespace and the name of its reference."""
-
-    @classmethod
-    def of(cls, only: Sequence[str], skip: Sequence[str], rename: Mapping[str, str]) -> Self:
-        """Read the arguments of ``values.extract``."""
-        if isinstance(only, str) or isinstance(skip, str):  # the letter * would match everything
-            raise SettingsError("only and skip must be lists of patterns")
-        return cls(only, skip, [(old, new.rpartition("/")[::2]) for old, new in rename.items()])
 
 
 async def extract(
@@ -118,34 +85,18 @@ async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
     server = await open_server(admin)
     listed = await values.list_values(admin, namespace)
     current = await config_plan.read_configs(server, await config_plan.list_keys(server, namespace))
-    plan = _Plan(listed, current)
     secrets = await _reveal_secrets(admin, namespace, listed)
-    stored = {(it.namespace_id, it.name): (it.value, False) for it in listed if it.value is not None}
-    stored |= {name: (text, True) for name, text in secrets.items()}
-    stored |= {("", name): each for (owner, name), each in stored.items() if owner == namespace}
+    stored = _collect_texts(namespace, listed, secrets)
     sources = [Source(key, each.config, stored) for key, each in sorted(current.items())]
-    for source in sources:
-        source.find_secrets()
-        await anyio.lowlevel.checkpoint()  # for Ctrl-C
-    # A text with spaces is more likely a phrase that other contents have by chance.
-    texts = {it.text for each in sources for it in each.places if len(it.text.split()) == 1} | set(secrets.values())
-    released = await _find_releases(admin, namespace)
-    for source in sources:
-        source.find_copies(texts)
-        if source.key in released:
-            source.obstacle = _HAS_RELEASE
-        elif source.key[1] in config_plan.REGISTRY_GROUPS:
-            source.obstacle = _IS_OF_REGISTRY
-        source.try_places()
-        await anyio.lowlevel.checkpoint()
-    places = [place for each in sources for place in each.places]
-    keys = {each.key for each in places}
-    places += [Place(it, 0, 0, 1, "", obstacle=_HAS_RELEASE) for it, has in released.items() if has and it not in keys]
-    for place in places:  # names are public
-        place.setting = "" if find_known(place.setting, texts) else place.setting
-    existing = {text: ("" if it[0] == namespace else it[0], it[1]) for it, text in secrets.items()}
+    places = await _find_places(admin, namespace, sources, set(secrets.values()))
+
+    # A template names a value of its own namespace without that namespace.
+    existing = {
+        text: Reference("" if it.namespace == namespace else it.namespace, it.name) for it, text in secrets.items()
+    }
     taken = {each.name for each in listed if each.namespace_id == namespace}
-    _choose(plan, choice, _propose(places, existing, taken), existing, taken)
+    selection = select(places, choice, existing, taken)
+    plan = _Plan(listed, current, selection.proposals, left=selection.left, skipped_count=selection.skipped_count)
     _build_templates(plan, sources)
     if (count := len(plan.templates) + sum(each.is_new for each in plan.proposals)) > CHANGES_COUNT_MAX:
         remedy = "extract in parts, with patterns such as 'GROUP/a*'"
@@ -153,7 +104,47 @@ async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
     return plan
 
 
-async def _reveal_secrets(admin: AdminApi, namespace: str, listed: list[NamedValue]) -> dict[tuple[str, str], str]:
+def _collect_texts(namespace: str, listed: list[NamedValue], secrets: dict[Reference, str]) -> Texts:
+    """Return the known texts of the values, under each name by which a template can refer to them."""
+    texts = {(it.namespace_id, it.name): (it.value, False) for it in listed if it.value is not None}
+    texts |= {reference: (text, True) for reference, text in secrets.items()}
+    return texts | {("", name): each for (owner, name), each in texts.items() if owner == namespace}
+
+
+async def _find_places(admin: AdminApi, namespace: str, sources: list[Source], named_texts: set[str]) -> list[Place]:
+    """Return the places of the secrets and of their copies, each with the obstacle that it may have."""
+    texts = set(named_texts)
+    for source in sources:
+        source.find_secrets()
+        # A text with spaces is more likely a phrase that other contents have by chance.
+        texts.update(each.text for each in source.places if len(each.text.split()) == 1)
+        await anyio.lowlevel.checkpoint()  # for Ctrl-C
+    released = await _find_releases(admin, namespace)
+    places: list[Place] = []
+    for source in sources:
+        source.find_copies(texts)
+        if source.key in released:
+            source.obstacle = _HAS_RELEASE
+        elif source.key[1] in config_plan.REGISTRY_GROUPS:
+            source.obstacle = _IS_OF_REGISTRY
+        source.try_places()
+        places += source.places
+        await anyio.lowlevel.checkpoint()
+    places += _list_secrets_of_releases(released, places)
+    for place in places:
+        if find_known(place.setting, texts):  # the setting becomes the name of a value, and names are public
+            place.setting = ""
+    return places
+
+
+def _list_secrets_of_releases(released: dict[Key, bool], places: list[Place]) -> list[Place]:
+    """Return a place for each configuration whose only secrets are in a gray release, so that the plan names it."""
+    keys = {each.key for each in places}
+    missed = [key for key, has_secret in released.items() if has_secret and key not in keys]
+    return [Place(key, start=0, end=0, line=1, text="", obstacle=_HAS_RELEASE) for key in missed]
+
+
+async def _reveal_secrets(admin: AdminApi, namespace: str, listed: list[NamedValue]) -> dict[Reference, str]:
     """Return the texts of the named secrets, own ones last. The audit log records this, so only if it can matter."""
     secrets = sorted((it for it in listed if it.is_secret), key=lambda it: it.namespace_id == namespace)
     if not secrets or not await find_secret_texts(admin, namespace):
@@ -167,7 +158,8 @@ async def _reveal_secrets(admin: AdminApi, namespace: str, listed: list[NamedVal
     texts = await run_all(reveal, secrets)
     if count := texts.count(None):
         warn(f"{count_of(count, 'named secret')} cannot be reused without the rights 'r' and 'u'")
-    return {(it.namespace_id, it.name): text for it, text in zip(secrets, texts, strict=True) if text is not None}
+    revealed = zip(secrets, texts, strict=True)
+    return {Reference(it.namespace_id, it.name): text for it, text in revealed if text is not None}
 
 
 async def _find_releases(admin: AdminApi, namespace: str) -> dict[Key, bool]:
@@ -182,73 +174,9 @@ async def _find_releases(admin: AdminApi, namespace: str) -> dict[Key, bool]:
     return dict(zip(keys, await run_all(has_secret, keys), strict=True))
 
 
-def _propose(places: list[Place], existing: dict[str, tuple[str, str]], taken: set[str]) -> list[Proposal]:
-    """Merge the places of equal texts. The names do not depend on options, so those can refer to an earlier plan."""
-    by_text = defaultdict[str, list[Place]](list)
-    for place in places:
-        by_text[place.text].append(place)
-    proposals, names = [], set(taken)
-    # Frequent secrets get the names without numbers.
-    for text, group in sorted(by_text.items(), key=lambda item: -sum(not each.obstacle for each in item[1])):
-        votes = dict.fromkeys((each.key, each.setting) for each in group if not each.is_doubtful)
-        settings = [setting for _, setting in votes]  # one long configuration must not decide the name
-        reference = existing.get(text) or ("", propose_name(settings, names))
-        names.add(reference[1])
-        proposals.append(Proposal(reference, text not in existing, group))
-    return proposals
-
-
-def _choose(
-    plan: _Plan,
-    choice: Choice,
-    proposed: list[Proposal],
-    existing: dict[str, tuple[str, str]],
-    taken: set[str],
-) -> None:
-    """Add the proposals as the options change them, and the places that are left."""
-    chosen: dict[tuple[str, str], Proposal] = {}
-    unused = {*choice.only, *choice.skip, *(old for old, _ in choice.rename)}
-
-    def matches(pattern: str, proposal: Proposal, place: Place) -> bool:
-        names = (proposal.name, place.label, place.label.rpartition(":")[0])
-        if is_match := any(fnmatchcase(each, pattern) for each in names):
-            unused.discard(pattern)
-        return is_match
-
-    for proposal in proposed:
-        for place in proposal.places:
-            is_wanted = [it for it in choice.only if matches(it, proposal, place)] or not choice.only
-            is_skipped = [it for it in choice.skip if matches(it, proposal, place)]
-            renames = [(old, new) for old, new in choice.rename if matches(old, proposal, place)]
-            if is_skipped or not is_wanted:
-                plan.skipped_count += 1
-                continue
-            if place.is_doubtful and not any(old == place.label for old, _ in renames):
-                rename = option("--rename GROUP/DATA_ID:LINE=%s", "rename={'GROUP/DATA_ID:LINE': '%s'}") % proposal.name
-                remedy = place.obstacle or f"`{rename}` moves it"
-                place.obstacle = f"it has the text of {proposal.name}, but a harmless key; {remedy}"
-            if place.obstacle:
-                plan.left.append(place)
-                continue
-            reference = renames[-1][1] if renames else proposal.reference
-            is_new = existing.get(place.text) != reference
-            target = chosen.setdefault(reference, Proposal(reference, is_new))
-            if is_new and (reference[0] or reference[1] in taken):
-                rename = option("--rename", "rename")
-                raise SettingsError(f"{rename} cannot give {place.label} the name {target.name}, which is taken")
-            if target.places and target.places[0].text != place.text:
-                raise SettingsError(f"{target.places[0].label} and {place.label} differ: both cannot be {target.name}")
-            target.places.append(place)
-    # After a run, its options match nothing. Before it, a mistake in them must not move a secret that should stay.
-    if (unused and chosen) or (unused.intersection(choice.only) and proposed):
-        shown = option("--dry-run prints", "dry_run returns")
-        raise SettingsError(f"{min(unused)} matches no secret: use a name or a place as {shown} it")
-    plan.proposals = list(chosen.values())
-
-
 def _build_templates(plan: _Plan, sources: list[Source]) -> None:
     """Add the templates. Each is filled in once more, with all its references and their final names."""
-    references = defaultdict[Key, list[tuple[Place, tuple[str, str]]]](list)
+    references = defaultdict[Key, list[tuple[Place, Reference]]](list)
     for proposal in plan.proposals:
         for place in proposal.places:
             references[place.key].append((place, proposal.reference))
