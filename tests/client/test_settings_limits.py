@@ -42,7 +42,7 @@ CONTENTS = {
     "defaults": ("a.properties", "name=" + "${a:" * 60 + "}" * 60, "nested in more than 50 levels"),
     "commas": ("a.properties", double(20, ",", "tags"), LARGE),
     "aliases": ("a.yaml", multiply(40, "x"), "once its aliases are expanded"),
-    "own alias": ("a.yaml", "a: &a [*a]", "once its aliases are expanded"),
+    "own alias": ("a.yaml", "a: &a [*a]", "an alias is within its own anchor"),
     "long alias": ("a.yaml", multiply(15, "x" * 5000), LARGE),
     "deep aliases": ("a.yaml", multiply(15, "x"), LARGE),
     "long name": ("a.properties", "a" * 50_000 + "[]=" + "," * 50_000, LARGE),

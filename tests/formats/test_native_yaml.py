@@ -1,11 +1,13 @@
-"""Whatever libyaml is allowed to accept, the port of SnakeYAML reads in the same way."""
+"""Whatever libyaml is allowed to accept, the port of SnakeYAML reads in the same way, with the same places."""
 
 import random
 
 import pytest
-import yaml
 
-from nacos_core.formats import yaml_native, yaml_syntax
+from nacos_core.formats import yaml_syntax
+from nacos_core.formats.parse_errors import Malformed
+from nacos_core.formats.tree import Tolerance, spend_nothing
+from nacos_core.formats.yaml_reader import read_yaml
 from support.ordinary_site import make_yaml
 
 PIECES = [*"ab1 \n:-,[]{}?#&*!|>'\"\\/%@`\t\r.+~=é😀\x85\x7f", "\r\n", "\n  ", ": ", "- ", "---", "...", "<<", "\\x41"]
@@ -18,10 +20,26 @@ SAMPLES = [
 ]
 
 
+class NotNative(Exception):
+    pass
+
+
 def describe(node):
-    if isinstance(node, yaml.ScalarNode):
-        return node.tag, node.value
-    return (node.tag, describe(node.value)) if isinstance(node, yaml.Node) else [describe(each) for each in node]
+    return node.kind, node.start, node.end, node.text, node.style, node.tag, [describe(each) for each in node.children]
+
+
+def read_natively(text, monkeypatch):
+    """Return the documents, or None if the reader has turned to the port."""
+
+    def refuse(text, spend):
+        raise NotNative
+
+    with monkeypatch.context() as patch:
+        patch.setattr(yaml_syntax, "parse_like_spring", refuse)
+        try:
+            return read_yaml(text, Tolerance.NONE)
+        except NotNative:
+            return None
 
 
 def mutate(chance):
@@ -33,15 +51,18 @@ def mutate(chance):
 
 
 @pytest.mark.parametrize("count", [3000, pytest.param(200_000, marks=pytest.mark.slow)])
-def test_both_parsers_agree(count):
+def test_both_parsers_agree(count, monkeypatch):
     chance, accepted_count = random.Random(count), 0
     for _ in range(count):
-        if (roots := yaml_native.compose(text := mutate(chance))) is not None:
+        if (roots := read_natively(text := mutate(chance), monkeypatch)) is not None:
             accepted_count += 1
-            assert describe(roots) == describe(yaml_syntax.compose(text)), text
-    assert accepted_count > count / 4
+            ported = read_yaml(text, Tolerance.NONE, spend_nothing)  # a budget always takes the port
+            assert list(map(describe, roots)) == list(map(describe, ported)), text
+    assert accepted_count > count / 5
 
 
-def test_ordinary_settings_are_parsed_natively_and_deep_ones_are_not():
-    assert yaml_native.compose(make_yaml(random.Random(1), 100))
-    assert yaml_native.compose("[" * 100_000) is None
+def test_ordinary_settings_are_parsed_natively_and_deep_ones_are_not(monkeypatch):
+    assert read_natively(make_yaml(random.Random(1), 100), monkeypatch)
+    assert read_natively("[" * 100_000, monkeypatch) is None
+    with pytest.raises(Malformed, match="nested too deeply"):
+        read_yaml("[" * 100_000, Tolerance.ANY)

@@ -7,17 +7,20 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core.formats.comparison.pairs import Pair, Version
+from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import StoredContent
 
 
 def pair(type, source, target, templates=""):
-    return Pair("a", Version(source, type, "source" in templates), Version(target, type, "target" in templates))
+    return Pair(
+        "a", StoredContent(source, type, "source" in templates), StoredContent(target, type, "target" in templates)
+    )
 
 
 def promote(type, source, target, keys="", templates=""):
     both = pair(type, source, target, templates)
-    return both.promote(both.choose(keys.split()))
+    return both.copy(both.choose(keys.split()))
 
 
 @pytest.mark.parametrize(

@@ -3,8 +3,6 @@
 All errors are ``InvalidSettings``. Their messages name places, and never quote a content, which may hold secrets.
 """
 
-import json
-import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
 from typing import Final, TypeAlias, get_args
@@ -13,7 +11,9 @@ from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Format
-from nacos_core.formats.parse_errors import Malformed, check_toml_keys, explain_toml
+from nacos_core.formats.content_types import format_of
+from nacos_core.formats.documents import load_json, load_toml
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import Entry, read_entries
 
 Document: TypeAlias = list[Property]
@@ -30,10 +30,9 @@ _PARSER_WORK: Final[dict[str, dict[str, float]]] = {
 
 def choose_format(data_id: str, type: str) -> str:
     """Return the format by the extension of the name, or else by the type of the configuration."""
-    extension = data_id.rpartition(".")[2].lower().replace("yml", "yaml") if "." in data_id else ""
-    for each in (extension, type):
-        if each in FORMATS:
-            return each
+    format = format_of(data_id, type, name_decides_for=FORMATS)
+    if format in FORMATS:
+        return format
     raise InvalidSettings(
         f"its format is unknown: give it an extension or a type, or pass format= ({'|'.join(FORMATS)})"
     )
@@ -46,7 +45,7 @@ def parse(text: str, format: str, budget: Budget) -> list[Document]:
         budget.spend(work * (sum(map(text.count, characters)) if characters else len(text)))
     try:
         if format == "properties":
-            return _collect(map(_list_properties, read_entries(re.split(r"\r\n|\r|\n", text))), budget)
+            return _collect(map(_list_properties, read_entries(text)), budget)
         parsers: dict[str, Callable[[str], list[object]]]
         parsers = {"yaml": partial(_parse_yaml, budget=budget), "json": _parse_json, "toml": _parse_toml}
         roots = parsers[format](text)
@@ -90,23 +89,11 @@ def _parse_yaml(text: str, budget: Budget) -> list[object]:
 
 
 def _parse_json(text: str) -> list[object]:
-    def refuse(name: str) -> object:
-        raise Malformed(f"{name} is no number")
-
-    try:
-        return [json.loads(text, parse_constant=refuse, parse_float=_read_float)]
-    except json.JSONDecodeError as error:
-        raise Malformed(str(error)) from None
+    return [load_json(text, _read_float)]
 
 
 def _parse_toml(text: str) -> list[object]:
-    import tomllib
-
-    check_toml_keys(text)
-    try:
-        return [tomllib.loads(text, parse_float=_read_float)]
-    except tomllib.TOMLDecodeError as error:
-        raise explain_toml(error, text) from None
+    return [load_toml(text, _read_float)]
 
 
 def _read_float(text: str) -> Scalar:

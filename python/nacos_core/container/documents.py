@@ -7,7 +7,9 @@ from typing import Final, TypeAlias
 
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import parse_properties
+from nacos_core.formats.tree import Tolerance
 
 Document: TypeAlias = dict[str, str]
 """Values by the dotted names of their properties."""
@@ -55,12 +57,12 @@ def read_documents(path: Path) -> list[Document]:
     Raises:
         SettingsError: the file cannot be read or is invalid. The message contains no values: they may be secret.
     """
-    lines = read_lines(path)
+    text = "\n".join(read_lines(path))
     if path.suffix in (".yml", ".yaml"):
-        return _parse_yaml("\n".join(lines), path)
+        return _parse_yaml(text, path)
     if path.suffix == ".xml":
-        return [_parse_xml("\n".join(lines), path)]
-    return parse_properties(lines)
+        return [_parse_xml(text, path)]
+    return parse_properties(text)
 
 
 def parse_json(text: str, place: str) -> Document:
@@ -78,13 +80,18 @@ def parse_json(text: str, place: str) -> Document:
 
 
 def _parse_yaml(text: str, path: Path) -> list[Document]:
-    import yaml
+    from nacos_core.formats.yaml_reader import read_yaml  # PyYAML takes long to import
+    from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct
 
     try:
-        return [_to_document(each, str(path)) for each in yaml.safe_load_all(text) if each is not None]
-    except (yaml.YAMLError, ValueError, RecursionError) as error:
-        mark = getattr(error, "problem_mark", None)
-        raise SettingsError(f"{path} is not valid YAML{f': see line {mark.line + 1}' if mark else ''}") from None
+        roots = [construct(each) for each in read_yaml(text, Tolerance.OTHER_PARSERS)]
+        return [_to_document(each, str(path)) for each in roots if each is not None]
+    except SettingsError:
+        raise
+    except Malformed as error:
+        raise SettingsError(f"{path} is not valid YAML: {error}") from None
+    except (*CONSTRUCTION_ERRORS, RecursionError):
+        raise SettingsError(f"{path} is not valid YAML: a value does not fit its tag, or is too deep") from None
 
 
 def _parse_xml(text: str, path: Path) -> Document:

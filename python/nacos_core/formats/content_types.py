@@ -1,5 +1,6 @@
 """The types of contents, and the file extensions that stand for them."""
 
+from collections.abc import Collection
 from typing import Final
 
 DEFAULT_TYPE: Final = "text"
@@ -27,6 +28,12 @@ def type_of_new_template(data_id: str, type: str) -> str:
     return ENV_TYPE if is_env and format_of(data_id, type) == DEFAULT_TYPE else type
 
 
-def format_of(data_id: str, type: str) -> str:
-    """Return the format in which applications read a content. The official clients publish all contents as text."""
-    return type_of_name(data_id) if type == DEFAULT_TYPE else type
+def format_of(data_id: str, type: str, *, name_decides_for: Collection[str] = ()) -> str:
+    """Return the format in which applications read a content. The official clients publish all contents as text.
+
+    Args:
+        name_decides_for: the formats whose file extension counts even against another type. Typed settings pass
+            theirs, because they follow Spring, which chooses its parser by the extension.
+    """
+    by_name = type_of_name(data_id)
+    return by_name if type == DEFAULT_TYPE or by_name in name_decides_for else type

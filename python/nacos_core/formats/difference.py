@@ -110,7 +110,7 @@ class _Steps(SequenceMatcher[str]):
     def __init__(self, old: list[str], new: list[str], before_count: int, after_count: int) -> None:
         super().__init__(None, "", "")
         old_end, new_end = len(old) - after_count, len(new) - after_count
-        common = _find_common_lines(old[before_count:old_end], new[before_count:new_end])
+        common = find_common_lines(old[before_count:old_end], new[before_count:new_end])
         blocks = [Match(0, 0, before_count)]
         for old_at, new_at in ((before_count + a, before_count + b) for a, b in common):
             last = blocks[-1]
@@ -124,7 +124,7 @@ class _Steps(SequenceMatcher[str]):
         return self._blocks
 
 
-def _find_common_lines(old: list[str], new: list[str]) -> Iterator[tuple[int, int]]:
+def find_common_lines(old: list[str], new: list[str]) -> Iterator[tuple[int, int]]:
     """Yield the positions of a longest common subsequence, with a few operations on integers for each line.
 
     This is the bit-parallel algorithm of Hyyrö (2004), run from the ends. In ``rows[n]``, bit ``k`` is 0 if the last

@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     import yaml
 
+    from nacos_core.formats.tree import Node
+
 TOO_DEEP: Final = "it is nested too deeply"
 _YAML_PROBLEMS: Final = {
     "found character '\\t'": "a tab cannot stand here: use spaces",
     "found character": "a value cannot begin with this character: put the value in quotes",
-    "found undefined alias": "there is no anchor for the alias; put a value that begins with * in quotes",
     "found unknown escape": "unknown escape in double quotes: use single quotes, or double the backslash",
     "expected escape sequence": "incomplete escape in double quotes: use single quotes, or double the backslash",
     "found unexpected": "a quote is not closed",
@@ -38,15 +39,24 @@ class Malformed(ValueError):
         """Return the error for a problem at a place in YAML."""
         return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}")
 
+    @classmethod
+    def within(cls, text: str, at: int, problem: str) -> "Malformed":
+        """Return the error for a problem at a position of a text."""
+        return cls(f"{problem}, at {describe_place(text[:at])}")
+
 
 def describe_place(before: str) -> str:
     """Return the line and column that follow this beginning of a content."""
-    lines = re.split(r"\r\n|\r|\n", before)
-    return f"line {len(lines)}, column {len(lines[-1]) + 1}"
+    line_start = max(before.rfind("\n"), before.rfind("\r")) + 1
+    return f"line {_find_last_line(before)}, column {len(before) - line_start + 1}"
+
+
+def _find_last_line(before: str) -> int:
+    return 1 + before.count("\n") + before.count("\r") - before.count("\r\n")
 
 
 def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
-    """Return the replacement for an error of PyYAML's scanner, parser or composer."""
+    """Return the replacement for an error of PyYAML's scanner or parser."""
     found = (text for start, text in _YAML_PROBLEMS.items() if (error.problem or "").startswith(start))
     problem = next(found, "unexpected text")
     if error.context_mark is not None:  # the contexts are constant, such as "while scanning a quoted scalar"
@@ -54,9 +64,9 @@ def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
     return Malformed(problem) if error.problem_mark is None else Malformed.at(error.problem_mark, problem)
 
 
-def explain_repeated(key: "yaml.Node", first: "yaml.Node") -> Malformed:
+def explain_repeated(text: str, key: "Node", first: "Node") -> Malformed:
     """Return the error for a key that its YAML mapping already has."""
-    return Malformed.at(key.start_mark, f"the key of line {first.start_mark.line + 1} is repeated")
+    return Malformed.within(text, key.start, f"the key of line {_find_last_line(text[: first.start])} is repeated")
 
 
 def check_toml_keys(text: str) -> None:

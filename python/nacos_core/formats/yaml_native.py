@@ -1,15 +1,17 @@
-"""Parses ordinary YAML with libyaml, which is many times faster than ``yaml_syntax``.
+"""The events of libyaml, which is many times faster than ``yaml_syntax``.
 
-libyaml accepts more than SnakeYAML, so it gets only texts without the features in which they differ. It never decides
-that a text is invalid. tests/formats/test_native_yaml.py compares both parsers.
+libyaml accepts more than SnakeYAML. So where the verdict matters, it gets only texts without the features in which they
+differ, and never decides that a text is invalid. tests/formats/test_native_yaml.py compares both parsers.
 """
 
 import re
+from collections.abc import Iterator
+from itertools import chain, islice
 from typing import Any, Final
 
 import yaml
 
-from nacos_core.formats.yaml_syntax import DEPTH_MAX, resolve_tag
+from nacos_core.formats.tree import Node, Spend
 
 _DISPUTED: Final = re.compile(
     r"""[\t\x85\u2028\u2029\ufeff] | \r(?!\n)
@@ -19,40 +21,37 @@ _DISPUTED: Final = re.compile(
       | [|>][-+\d]*+\#                  # a comment directly after the head of a block""",
     re.VERBOSE,
 )
+_EVENT_STEPS_COUNT: Final = 5
+_BATCH_COUNT: Final = 64
+"""Events that are paid for at once."""
 
 
-def compose(text: str) -> list[yaml.Node] | None:
-    """Return the same nodes as ``yaml_syntax.compose``, or None if that must decide."""
-    if not yaml.__with_libyaml__ or _DISPUTED.search(f"\n{text}"):
-        return None
-    try:
-        roots = list(yaml.compose_all(text, _Composer))
-    except (yaml.YAMLError, RecursionError):
-        return None
-    return None if any(_has_disputed_flow(each) for each in roots) else roots
+def parse(text: str, spend: Spend) -> Iterator[Any]:
+    """Return the events. Without libyaml they come from PyYAML. Both raise ``yaml.YAMLError``."""
+    if text.startswith("\ufeff"):  # libyaml would not count it, and all places would be off by one
+        text = f"\n{text[1:]}"
+    events = iter(getattr(yaml, "CBaseLoader", yaml.BaseLoader)(text).get_event, None)
+
+    def take_batch() -> list[Any]:
+        batch = list(islice(events, _BATCH_COUNT))
+        spend(_EVENT_STEPS_COUNT * len(batch))
+        return batch
+
+    return chain.from_iterable(iter(take_batch, []))
 
 
-def _has_disputed_flow(node: yaml.Node, *, is_in_flow: bool = False) -> bool:
-    """Return whether a value without quotes has a ``?`` or a ``:`` within brackets."""
-    if isinstance(node, yaml.ScalarNode):
-        return is_in_flow and not node.style and ("?" in node.value or ":" in node.value)
-    assert isinstance(node, yaml.CollectionNode), "there is no third kind"
-    items = node.value if isinstance(node, yaml.SequenceNode) else [each for pair in node.value for each in pair]
-    return any(_has_disputed_flow(each, is_in_flow=bool(node.flow_style)) for each in items)
+def may_read(text: str) -> bool:
+    """Return whether libyaml is present, and the text has nothing that SnakeYAML is known to read in another way."""
+    return yaml.__with_libyaml__ and not _DISPUTED.search(f"\n{text}")
 
 
-class _Composer(getattr(yaml, "CBaseLoader", object)):  # type: ignore[misc]
-    """Gives nodes the tags of SnakeYAML, and limits their depth: the recursion in C has no limit."""
-
-    _depth = 0
-    resolve = staticmethod(resolve_tag)
-
-    def descend_resolver(self, parent: yaml.Node | None, index: Any) -> None:
-        """Begin a node."""
-        self._depth += 1
-        if self._depth > DEPTH_MAX:
-            raise RecursionError
-
-    def ascend_resolver(self) -> None:
-        """End a node."""
-        self._depth -= 1
+def is_disputed(node: Node) -> bool:
+    """Return whether SnakeYAML may read the brackets within a node in another way than libyaml has."""
+    for each in node.children:
+        if each.kind != "scalar":
+            if is_disputed(each):
+                return True
+        # They also give an omitted value another place.
+        elif node.is_flow and not each.style and (each.is_omitted or "?" in each.text or ":" in each.text):
+            return True
+    return False

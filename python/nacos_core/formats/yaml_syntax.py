@@ -1,4 +1,4 @@
-"""Parses YAML into nodes, and accepts the same texts as SnakeYAML 2.4, the parser of Spring Boot 3.5.
+"""A parser of YAML that accepts the same texts as SnakeYAML 2.4, the parser of Spring Boot 3.5.
 
 SnakeYAML is a port of the Python code of PyYAML, so the classes here only state where the two have diverged. libyaml
 is faster, but differs in far more, so ``yaml_native`` gives it only ordinary texts.
@@ -8,62 +8,56 @@ is faster, but differs in far more, so ``yaml_native`` gives it only ordinary te
 # mypy: allow-untyped-calls
 
 import re
-from collections.abc import Callable
-from typing import Any, ClassVar, Final
+from collections.abc import Callable, Iterator
+from typing import Any, ClassVar, Final, TypeAlias
 
 import yaml
-from yaml.reader import ReaderError
 
-from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, describe_place, explain_yaml
-
-TAG_PREFIX: Final = "tag:yaml.org,2002:"
-DEPTH_MAX: Final = 50
-"""Collections that may surround a value."""
-VALUES_COUNT_MAX: Final = 1_000_000
-"""Spring expands all aliases without a limit, until its memory ends."""
+from nacos_core.formats.parse_errors import Malformed
+from nacos_core.formats.tree import Spend
 
 _BREAKS: Final = "\r\n\x85\u2028\u2029"
 _ANCHOR: Final = re.compile(rf"[&*]([^\0 \t{_BREAKS}:,\[\]{{}}/.*&]+)(?=[\0 \t{_BREAKS}:,\]}}])")
 _BLANKS: Final = re.compile(r"[ \t]*")
 _DOCUMENT_MARK: Final = re.compile(rf"---|\.\.\.[\0 \t{_BREAKS}]")
-_IMPLICIT_TYPES: Final = re.compile(
-    r"""(?P<bool> yes|Yes|YES|no|No|NO|true|True|TRUE|false|False|FALSE|on|On|ON|off|Off|OFF )
-      | (?P<int> [-+]? (?: 0b_*[01][01_]* | 0_*[0-7][0-7_]* | 0x_*[0-9a-fA-F][0-9a-fA-F_]* | 0
-                         | [1-9][0-9_]*(?::[0-5]?[0-9])* ) )
-      | (?P<float> [-+]? (?: (?:[0-9][0-9_]*\.[0-9_]* | \.[0-9_]+) (?:[eE][-+]?[0-9]+)? | [0-9][0-9_]*[eE][-+]?[0-9]+
-                           | [0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]* | \.(?:inf|Inf|INF) ) | \.(?:nan|NaN|NAN) )
-      | (?P<merge> << )
-      | (?P<null> ~|null|Null|NULL| )""",
-    re.VERBOSE,
-)
-"""The types of values without quotes. Spring keeps dates as text."""
-_IMPLICIT_CHARACTERS_MAX: Final = 1024
+_TOKEN_STEPS_COUNT: Final = 22
+
+Parser: TypeAlias = Callable[[str, Spend], Iterator[Any]]
+"""Returns the events of a text. They raise ``yaml.YAMLError`` or ``Malformed``."""
 
 
-def compose(text: str, adapt: Callable[[Any], Any] = lambda loader: loader) -> list[yaml.Node]:
-    """Return the root of each document. No node contains itself. ``adapt`` may subclass the loader.
-
-    Raises:
-        Malformed: SnakeYAML refuses the text, or its aliases expand too far.
-    """
-    text = text.removeprefix("\ufeff")
-    try:
-        return list(yaml.compose_all(text, adapt(_Composer)))
-    except ReaderError as error:
-        raise Malformed(f"a control character is not allowed, at {describe_place(text[: error.position])}") from None
-    except yaml.MarkedYAMLError as error:
-        raise explain_yaml(error) from None
+def parse_like_spring(text: str, spend: Spend) -> Iterator[Any]:
+    """Return the events of SnakeYAML."""
+    return iter(_Parser(text, spend).get_event, None)
 
 
-def resolve_tag(kind: type, value: str, implicit: Any) -> str:
-    """Return the tag of a node that has none."""
-    if kind is not yaml.ScalarNode:
-        return f"{TAG_PREFIX}{'seq' if kind is yaml.SequenceNode else 'map'}"
-    found = _IMPLICIT_TYPES.fullmatch(value) if implicit[0] and len(value) <= _IMPLICIT_CHARACTERS_MAX else None
-    return f"{TAG_PREFIX}{found.lastgroup if found else 'str'}"
+def parse_like_python(text: str, spend: Spend) -> Iterator[Any]:
+    r"""Return the events of PyYAML. It allows a little more, such as the escape ``\/``."""
+    return iter(_Metered(text, spend).get_event, None)
 
 
-class _Scanner(yaml.BaseLoader):
+class _Metered(yaml.BaseLoader):
+    """PyYAML with a budget."""
+
+    def __init__(self, text: str, spend: Spend) -> None:
+        super().__init__(text)
+        self._spend = spend
+
+    def fetch_more_tokens(self) -> None:
+        """Pay for a token, and for each open bracket, because PyYAML checks them all with every token."""
+        self._spend(_TOKEN_STEPS_COUNT + len(self.possible_simple_keys))
+        super().fetch_more_tokens()
+
+    def scan_flow_scalar(self, style: str) -> yaml.ScalarToken:
+        """Refuse an escape beyond Unicode like any other mistake."""
+        try:
+            token: yaml.ScalarToken = super().scan_flow_scalar(style)
+        except (ValueError, OverflowError):
+            raise Malformed.at(self.get_mark(), "the escape is no character") from None
+        return token
+
+
+class _Scanner(_Metered):
     """The tokens of SnakeYAML."""
 
     ESCAPE_REPLACEMENTS: ClassVar = {  # type: ignore[misc]
@@ -98,10 +92,7 @@ class _Scanner(yaml.BaseLoader):
 
     def scan_flow_scalar(self, style: str) -> yaml.ScalarToken:
         """Join escaped surrogates, as Java does."""
-        try:
-            token: yaml.ScalarToken = super().scan_flow_scalar(style)
-        except (ValueError, OverflowError):
-            raise Malformed.at(self.get_mark(), "the escape is no character") from None
+        token = super().scan_flow_scalar(style)
         token.value = token.value.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
         return token
 
@@ -124,45 +115,3 @@ class _Parser(_Scanner):
             return super().parse_block_mapping_value()
         self.states.append(self.parse_block_mapping_key)
         return self.parse_block_node_or_indentless_sequence()
-
-
-class _Composer(_Parser):
-    """The nodes of SnakeYAML."""
-
-    def __init__(self, text: str) -> None:
-        super().__init__(text)
-        self._depth = 0
-        self._values_count = 0
-        self._expanded_counts: dict[yaml.Node, int] = {}
-        """The number of values in each complete node."""
-
-    def resolve(self, kind: type, value: str, implicit: Any) -> Any:
-        """See ``resolve_tag``."""
-        return resolve_tag(kind, value, implicit)
-
-    def compose_node(self, parent: yaml.Node | None, index: Any) -> yaml.Node:
-        """Limit nesting and aliases, and allow an anchor to be defined again."""
-        event = self.peek_event()
-        if isinstance(event, yaml.AliasEvent):
-            return self._compose_alias()
-        if self._depth > DEPTH_MAX:
-            raise Malformed.at(event.start_mark, f"{TOO_DEEP}, in more than {DEPTH_MAX} levels")
-        self.anchors.pop(event.anchor, None)
-        count_before = self._values_count
-        self._depth += 1
-        node = super().compose_node(parent, index)
-        assert node is not None, "every event begins a node"
-        self._depth -= 1
-        self._values_count += 1
-        self._expanded_counts[node] = self._values_count - count_before
-        return node
-
-    def _compose_alias(self) -> yaml.Node:
-        mark = self.peek_event().start_mark
-        node = super().compose_node(None, 0)
-        if node not in self._expanded_counts:
-            raise Malformed.at(mark, f"{TOO_DEEP}: an alias is within its own anchor")
-        self._values_count += self._expanded_counts[node]
-        if self._values_count > VALUES_COUNT_MAX:
-            raise Malformed.at(mark, f"it has more than {VALUES_COUNT_MAX:,} values once its aliases are expanded")
-        return node

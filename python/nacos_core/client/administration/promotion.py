@@ -18,9 +18,10 @@ from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
-from nacos_core.formats.comparison.pairs import Pair, Version
+from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import MASK, hidden_difference, hide
 from nacos_core.results.config import StoredConfig
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
@@ -31,7 +32,7 @@ class Planned(NamedTuple):
 
     shown: KeyPromotion
     base: StoredConfig
-    result: Version
+    result: StoredContent
 
 
 @asynccontextmanager
@@ -87,7 +88,7 @@ class Sides:
         new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
         pair, is_mask_known = await self._pair(data_id, group, new, old)
         keys = pair.choose(names, only_missing=only_missing)
-        result = await anyio.to_thread.run_sync(pair.promote, keys)
+        result = await anyio.to_thread.run_sync(pair.copy, keys)
         shown = KeyPromotion([pair.describe(each) for each in keys], "")
         if is_mask_known:
             compare = partial(hidden_difference, old.content, result.content, pair.format, data_id)
@@ -100,7 +101,7 @@ class Sides:
 
     async def _pair(self, data_id: str, group: str, *stored: StoredConfig) -> tuple[Pair, bool]:
         """Return the pair, and whether this client finds all of its secrets. Servers also hide the named ones."""
-        new, old = (Version(each.content, each.type or DEFAULT_TYPE, each.values) for each in stored)
+        new, old = (StoredContent(each.content, each.type or DEFAULT_TYPE, each.values) for each in stored)
         known: set[str] = set()
         for remote, version in ((self._source, new), (self._target, old)):
             with suppress(NotFound):  # Nacos hides nothing

@@ -5,19 +5,20 @@ import sys
 import msgspec
 
 from nacos_core.formats.comparison.messages import ComparedKeys, Comparison, PromotedVersion
-from nacos_core.formats.comparison.pairs import Pair, Version
+from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import hide_pair
 from nacos_core.system.platforms import PLATFORM
 
 
 def _compare(asked: Comparison) -> ComparedKeys:
-    target = Version(*asked.target)
+    target = StoredContent(*asked.target)
     try:
-        pair = Pair(asked.data_id, Version(*asked.source), target, asked.known_secrets)
+        pair = Pair(asked.data_id, StoredContent(*asked.source), target, asked.known_secrets)
         if not asked.keys:
             return ComparedKeys(pair.compare(), None, "")
-        result = pair.promote(keys := pair.choose(asked.keys))
+        result = pair.copy(keys := pair.choose(asked.keys))
     except Uncertain as error:
         return ComparedKeys([], None, str(error))
     hidden = hide_pair(target.content, result.content, pair.format, asked.data_id, known=asked.known_secrets)

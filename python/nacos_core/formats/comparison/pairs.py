@@ -6,30 +6,56 @@ An edit is only a guess at the layout. So its result is read again, and must dif
 import re
 from bisect import bisect_right
 from collections.abc import Collection, Sequence
-from hashlib import sha256
-from typing import Final, NamedTuple
+from functools import cached_property
+from typing import Any, Final, TypeAlias
 
 from nacos_core.common.suggestions import guess_of
 from nacos_core.formats.content_types import format_of
-from nacos_core.formats.keys.outline import Outline, Setting, Uncertain, list_sections, relax
-from nacos_core.formats.keys.properties import PropertiesOutline
-from nacos_core.formats.keys.trees import JsonOutline, YamlOutline
+from nacos_core.formats.keys import outline
+from nacos_core.formats.keys.names import list_sections, relax
+from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
 from nacos_core.formats.masking.hiding import MASK
-from nacos_core.formats.masking.secret_values import REFERENCE, read_secrets
-from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
+from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.results.promotion import KeyDifference, Presence
 
-CHARACTERS_MAX: Final = 256 * 1024
-_OUTLINES: Final[dict[str, type[Outline]]] = {"yaml": YamlOutline, "json": JsonOutline, "properties": PropertiesOutline}
-_BOM: Final = "\ufeff"
+Outline: TypeAlias = outline.Outline[Any]
+Setting: TypeAlias = outline.Setting[Any]
+
+_OPENING: Final = "${{"
+_dotted_index = re.compile(r"\.([1-9]\d{0,8})(?=\.|\Z)")
 
 
-class Version(NamedTuple):
-    """A stored content."""
+class _Side:
+    """One of the two contents."""
 
-    content: str
-    type: str
-    is_template: bool = False
+    def __init__(self, stored: StoredContent, format: str, name: str, known: Collection[str]) -> None:
+        self.stored, self.outline = stored, read_outline(stored, format, name)
+        self.settings = self.outline.settings
+        self._format, self._known = format, known
+
+    @cached_property
+    def secrets(self) -> list[Secret]:
+        return read_secrets(self.outline.text, self._format, self._known)
+
+    def show(self, setting: Setting) -> str:
+        """Return a value as it is written, with its secrets masked."""
+        return "\n".join(self._hide(start, end) for start, end in setting.spans)
+
+    def has_opening(self, setting: Setting) -> bool:
+        """Return whether a value has a reference, or a plain text that a template would take for one."""
+        return _OPENING in self.outline.spell(setting)
+
+    def has_reference(self, setting: Setting) -> bool:
+        return self.stored.is_template and self.has_opening(setting)
+
+    def _hide(self, start: int, end: int) -> str:
+        text, secrets, pieces, at = self.outline.text, self.secrets, [], start
+        number = bisect_right(secrets, start, key=lambda each: each.end)
+        while number < len(secrets) and secrets[number].start < end:
+            pieces += [text[at : secrets[number].start], MASK]
+            at, number = secrets[number].end, number + 1
+        return "".join([*pieces, text[at:end]])
 
 
 class Pair:
@@ -39,15 +65,12 @@ class Pair:
         known: texts that are secrets wherever they stand.
     """
 
-    def __init__(self, data_id: str, source: Version, target: Version, known: Collection[str] = ()) -> None:
-        self.format = format_of(data_id, target.type)
-        if data_id.startswith("cipher-") or self.format not in _OUTLINES:
-            raise Uncertain("only plain YAML, properties and JSON have keys")
+    def __init__(self, data_id: str, source: StoredContent, target: StoredContent, known: Collection[str] = ()) -> None:
+        self.format = choose_format(data_id, target.type)
         if (other := format_of(data_id, source.type)) != self.format:
             raise Uncertain(f"the source is {other}, and the target is {self.format}")
-        self._source_version, self._target_version = source, target
-        self._source, self._target = self._read(source, "the source"), self._read(target, "the target")
-        self._secrets = {it: read_secrets(it.text, self.format, known) for it in (self._source, self._target)}
+        self._source = _Side(source, self.format, "the source", known)
+        self._target = _Side(target, self.format, "the target", known)
         extra = (each for each in self._target.settings.values() if each.key not in self._source.settings)
         self._twins = {(relax(each.name), each.scope): each.key for each in extra}
 
@@ -58,15 +81,8 @@ class Pair:
 
     def choose(self, names: Sequence[str], *, only_missing: bool = False) -> list[str]:
         """Return the keys with these names or in these sections that differ; without names, all."""
-        settings, sections = self._source.settings, dict[str, list[str]]()
-        for each in settings.values():
-            for name in list_sections(each.name):
-                sections.setdefault(name + each.key.removeprefix(each.name), []).append(each.key)
-        wanted = set[str]() if names else set(settings)
-        for name in names:
-            if name not in settings and name not in sections:
-                raise Uncertain(f"the source has no key {name}{guess_of(name[:200], list(settings)[:1000])}")
-            wanted.update([name] if name in settings else sections[name])
+        settings = self._source.settings
+        wanted = self._find_keys(names) if names else set(settings)
         if only_missing:
             wanted -= self._target.settings.keys()
         return [key for key in settings if key in wanted and self._differs(key)]
@@ -74,92 +90,119 @@ class Pair:
     def describe(self, key: str) -> KeyDifference:
         """Return both values of a key, with their secrets masked."""
         new, old = self._source.settings.get(key), self._target.settings.get(key)
-        state: Presence = "different" if new and old else "missing" if new else "extra"
-        values = self._show(self._source, new) if new else None, self._show(self._target, old) if old else None
-        if re.search(r"[:=]", key):  # a URL, or `{password:text}`
-            for secret in (each for side in self._secrets.values() for each in side if each.kind == "key"):
-                key = key.replace(secret.value, MASK)
-        return KeyDifference(key, state, *values, self._find_obstacle(new, old) if new else "")
+        state: Presence = "extra" if new is None else "missing" if old is None else "different"
+        return KeyDifference(
+            self._hide_key(key),
+            state,
+            source=self._source.show(new) if new else None,
+            target=self._target.show(old) if old else None,
+            obstacle=self._find_obstacle(new, old) if new else "",
+        )
 
-    def promote(self, keys: Sequence[str]) -> Version:
+    def copy(self, keys: Sequence[str]) -> StoredContent:
         """Return the target with the values that the source has for the keys of ``choose``."""
-        chosen, before = [self._source.settings[key] for key in keys], self._target_version
+        chosen = [self._source.settings[key] for key in keys]
         for each in chosen:
             if obstacle := self._find_obstacle(each, self._target.settings.get(each.key)):
                 raise Uncertain(f"{each.key}: {obstacle}")
-        text = _BOM * before.content.startswith(_BOM) + self._target.apply(self._target.take(self._source, chosen))
-        has_reference = self._source_version.is_template and any("${{" in _spell(self._source, it) for it in chosen)
-        after = Version(text, before.type, before.is_template or has_reference)
-        self._verify(self._read(after, "the target with these keys"), chosen)
+        before, target = self._target.stored, self._target.outline
+        text = target.apply(target.take(self._source.outline, chosen))
+        is_template = before.is_template or any(map(self._source.has_reference, chosen))
+        after = StoredContent(BOM + text if before.content.startswith(BOM) else text, before.type, is_template)
+
+        result = read_outline(after, self.format, "the target with these keys")
+        self._check_values(result, chosen)
+        added = [each.key for each in chosen if each.key not in self._target.settings]
+        _check_profiles(result, added)
+        self._check_numbered_keys(result, added)
         return after
 
-    def _read(self, version: Version, name: str) -> Outline:
-        def to_number(reference: re.Match[str]) -> str:
-            digest = sha256(f"{version.is_template}{reference[0]}".encode()).digest()
-            return str(int.from_bytes(digest)).ljust(len(reference[0]), "0")[: len(reference[0])]
-
-        if len(text := version.content.removeprefix(_BOM)) > CHARACTERS_MAX:
-            raise Uncertain(f"{name} has more than {CHARACTERS_MAX:,} characters")
-        try:
-            return _OUTLINES[self.format](text, REFERENCE.sub(to_number, text))
-        except (Malformed, Uncertain) as error:
-            raise Uncertain(f"{name} cannot be read: {error}") from None
-        except RecursionError:
-            raise Uncertain(f"{name} cannot be read: {TOO_DEEP}") from None
-        except (ValueError, OverflowError):
-            raise Uncertain(f"{name} cannot be read: it has an invalid escape") from None
+    def _find_keys(self, names: Sequence[str]) -> set[str]:
+        settings, sections = self._source.settings, dict[str, list[str]]()
+        for each in settings.values():
+            profiles = each.key.removeprefix(each.name)
+            for section in list_sections(each.name):
+                sections.setdefault(section + profiles, []).append(each.key)
+        keys = set[str]()
+        for name in names:
+            if name not in settings and name not in sections:
+                raise Uncertain(f"the source has no key {name}{guess_of(name[:200], list(settings)[:1000])}")
+            keys.update([name] if name in settings else sections[name])
+        return keys
 
     def _differs(self, key: str) -> bool:
         new, old = self._source.settings.get(key), self._target.settings.get(key)
-        return not (new and old) or new.value != old.value
+        return new is None or old is None or new.values != old.values
 
-    def _show(self, side: Outline, setting: Setting) -> str:
-        secrets, parts, at = self._secrets[side], [], setting.start
-        number = bisect_right(secrets, at, key=lambda each: each.end)
-        while number < len(secrets) and secrets[number].start < setting.end:
-            parts += [side.text[at : secrets[number].start], MASK]
-            at, number = secrets[number].end, number + 1
-        return "".join([*parts, side.text[at : setting.end]])
+    def _hide_key(self, key: str) -> str:
+        if ":" in key or "=" in key:  # a URL, or `{password:text}`
+            for secret in (*self._source.secrets, *self._target.secrets):
+                if secret.kind == "key":
+                    key = key.replace(secret.value, MASK)
+        return key
 
     def _find_obstacle(self, new: Setting, old: Setting | None) -> str:
         if new.obstacle:
             return f"in the source, {new.obstacle}"
         if old and old.obstacle:
             return f"in the target, {old.obstacle}"
-        if old and not set(old.comments) <= set(new.comments):
+        if old and not old.comments <= new.comments:
             return "its value in the target contains a comment, which would be lost"
-        if new.scope not in self._target.scopes:
+        if new.scope not in self._target.outline.scopes:
             return f"the target has no document for {new.scope or 'all profiles'}"
         if twin := self._twins.get((relax(new.name), new.scope)):
             return f"the target has {twin}, which may be the same setting"
+        return self._find_obstacle_of_references(new, old)
 
-        has_braces = "${{" in _spell(self._source, new)
-        has_reference = has_braces and self._source_version.is_template
-        if not self._target_version.is_template:
-            return "the target would become a template, but has ${{ as plain text" * (
-                has_reference and "${{" in self._target.text
-            )
-        if has_braces and not has_reference:
+    def _find_obstacle_of_references(self, new: Setting, old: Setting | None) -> str:
+        """A reference must stay a reference, and a plain text a plain text."""
+        source, target = self._source, self._target
+        if source.has_reference(new):
+            if not target.stored.is_template and _OPENING in target.outline.text:
+                return "the target would become a template, but has ${{ as plain text"
+        elif target.stored.is_template and source.has_opening(new):
             return "its plain text would become a reference, because the target is a template"
-        if old and "${{" in _spell(self._target, old) and not has_reference:
+        elif old and target.has_reference(old):
             return "a plain text would replace a reference: change the named value instead"
         return ""
 
-    def _verify(self, result: Outline, chosen: Sequence[Setting]) -> None:
+    def _check_values(self, result: Outline, chosen: Sequence[Setting]) -> None:
         expected = self._target.settings | {each.key: each for each in chosen}
-        filled = {(name, each.scope) for each in chosen for name in list_sections(each.name)}
+        filled = {(section, each.scope) for each in chosen for section in list_sections(each.name)}
         for key in expected | result.settings:
             wanted, found = expected.get(key), result.settings.get(key)
-            if wanted and not found and wanted.is_vacant and (wanted.name, wanted.scope) in filled:
-                continue
-            if not (wanted and found) or (wanted.value, wanted.obstacle) != (found.value, found.obstacle):
+            if wanted and found:
+                is_right = (wanted.values, wanted.obstacle) == (found.values, found.obstacle)
+            else:  # an empty section is no setting any more once it has keys
+                is_right = wanted is not None and wanted.is_vacant and (wanted.name, wanted.scope) in filled
+            if not is_right:
                 raise Uncertain(f"{key} would get a wrong value, because of an anchor or the layout of the target")
 
-        first_of_profiles = {each.name: each for each in reversed(result.settings.values()) if each.scope}
-        for each in (result.settings[it.key] for it in chosen if not it.scope and it.key not in self._target.settings):
-            if (hidden := first_of_profiles.get(each.name)) and hidden.document < each.document:
-                raise Uncertain(f"{each.key} would override {hidden.key}, which stands in an earlier document")
+    def _check_numbered_keys(self, result: Outline, added: Sequence[str]) -> None:
+        """Spring binds ``hosts.0`` and ``hosts.1`` to a list too, and refuses a gap. A map may have such keys."""
+        in_source, in_result = _list_numbered(self._source.outline), _list_numbered(result)
+        for key in added:
+            setting = result.settings[key]
+            for index in _dotted_index.finditer(setting.name):
+                section = setting.name[: index.start()]
+                first, previous = (f"{section}.0", setting.scope), (f"{section}.{int(index[1]) - 1}", setting.scope)
+                if first in in_source and previous in in_source and previous not in in_result:
+                    raise Uncertain(f"{key} would leave a gap in a list: copy {previous[0]} too")
 
 
-def _spell(side: Outline, setting: Setting) -> str:
-    return side.text[setting.start : setting.end]
+def _list_numbered(content: Outline) -> set[tuple[str, str]]:
+    """Return the keys and sections whose names end in a digit, each with its scope."""
+    found = set[tuple[str, str]]()
+    for each in content.settings.values():
+        found.update((name, each.scope) for name in (each.name, *list_sections(each.name)) if name[-1:].isdigit())
+    return found
+
+
+def _check_profiles(result: Outline, added: Sequence[str]) -> None:
+    """Later documents win in Spring, so a new key for all profiles must not follow the same key of one profile."""
+    first_of_profiles = {each.name: each for each in reversed(result.settings.values()) if each.scope}
+    for key in added:
+        new = result.settings[key]
+        overridden = None if new.scope else first_of_profiles.get(new.name)
+        if overridden and overridden.document < new.document:
+            raise Uncertain(f"{key} would override {overridden.key}, which stands in an earlier document")

@@ -3,12 +3,14 @@
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from typing import Final, NamedTuple
+from dataclasses import dataclass, field
+from typing import Final, Generic, NamedTuple, Self, TypeVar
 
 from nacos_core.errors import ConfigRefused
+from nacos_core.formats.keys.names import relax, split_item
 
 LINE_END: Final = re.compile(r"\r\n|\r|\n")
+REPEATED: Final = "it is set more than once"
 _REST_OF_LINE: Final = re.compile(r"[^\r\n]*+")
 _SCOPE_CHARACTERS_MAX: Final = 256
 _CONDITIONS: Final = ("spring.profiles", "spring.config.activate.onprofile", "spring.config.activate.oncloudplatform")
@@ -18,13 +20,15 @@ class Uncertain(ConfigRefused):
     """A content cannot be read by key, or a key has no certain place. The text quotes no value."""
 
 
-@dataclass
-class Setting:
-    """A key with its value. A list is one value, because applications replace it as a whole."""
+@dataclass(eq=False)
+class Part:
+    """One stretch of a content that gives a key its value, or some items of its list."""
 
     name: str
-    value: object
-    """Equal for values that applications read alike."""
+    """The whole dotted name. For items of a list it is that of the first, such as ``hosts[0]``."""
+    values: dict[str, object]
+    """The single values, by their names behind that of the setting: ``""``, or such as ``[0].port``."""
+    key_start: int
     start: int
     end: int
     """The place of the value, with its quotes."""
@@ -33,15 +37,61 @@ class Setting:
     is_vacant: bool = False
     """It is an empty section, which may get keys."""
     comments: Sequence[str] = ()
-    """Those within the value."""
-    scope: str = ""
+    """The comments within the value."""
+
+    @property
+    def has_items(self) -> bool:
+        """Whether its key names an item. Its value then makes sense only together with that key."""
+        return bool(split_item(self.name).item)
+
+
+P = TypeVar("P", bound=Part)
+
+
+@dataclass
+class Setting(Generic[P]):
+    """A key with its value. A list is one value, however it is spelled, because applications replace it as a whole."""
+
+    name: str
+    scope: str
     """The profiles of its document."""
-    document: int = 0
+    document: int
+    parts: list[P] = field(default_factory=list)
+    """Only a list can have several."""
+    values: dict[str, object] = field(default_factory=dict)
+    """Those of all parts. They are equal for values that applications read alike."""
+    obstacle: str = ""
 
     @property
     def key(self) -> str:
         """Its name for people."""
         return f"{self.name}@{self.scope}" if self.scope else self.name
+
+    @property
+    def is_vacant(self) -> bool:
+        """Whether it is an empty section, which may get keys."""
+        return all(each.is_vacant for each in self.parts)
+
+    @property
+    def comments(self) -> set[str]:
+        """The comments within its value."""
+        return set().union(*(each.comments for each in self.parts))
+
+    @property
+    def spans(self) -> list[tuple[int, int]]:
+        """The places that spell its value. Items are spelled with their keys."""
+        is_plain = len(self.parts) == 1 and not self.parts[0].has_items
+        return [(each.start if is_plain else each.key_start, each.end) for each in self.parts]
+
+    def add(self, part: P) -> None:
+        """Add a part. If it repeats a key, its value counts, as in Spring."""
+        is_repeated = not self.values.keys().isdisjoint(part.values)
+        self.obstacle = REPEATED if is_repeated else self.obstacle or part.obstacle
+        if is_repeated and not part.has_items:
+            self.parts.clear()
+            self.values.clear()
+        self.parts.append(part)
+        self.values |= part.values
 
 
 class Edit(NamedTuple):
@@ -52,37 +102,30 @@ class Edit(NamedTuple):
     text: str
 
 
-class Outline(ABC):
-    """A content that was read. Raises ``Uncertain`` if it does not parse."""
+class Outline(ABC, Generic[P]):
+    """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse."""
 
     def __init__(self, text: str, readable: str) -> None:
         """Read ``readable``, in which numbers of the same length stand for the references of ``text``."""
         self.text, self.readable = text, readable
-        self.settings: dict[str, Setting] = {}
+        self.settings: dict[str, Setting[P]] = {}
+        """By their keys, in the order of the content."""
         self.scopes: list[str] = []
-        """That of each document."""
+        """The profiles of each document."""
         for document in self._read():
             self._add_document(document)
 
     @abstractmethod
-    def _read(self) -> Iterator[Sequence[Setting]]:
-        """Yield the settings of each document."""
+    def _read(self) -> Iterator[Sequence[P]]:
+        """Yield the parts of each document."""
 
     @abstractmethod
-    def take(self, source: "Outline", chosen: Sequence[Setting]) -> Iterable[Edit]:
+    def take(self, source: Self, chosen: Sequence[Setting[P]]) -> Iterable[Edit]:
         """Return the edits that give this content some settings of another one in the same format."""
 
-    def _add_document(self, settings: Sequence[Setting]) -> None:
-        conditions = [self.text[each.start : each.end] for each in settings if relax(each.name) in _CONDITIONS]
-        scope = re.sub(r"""[\s"'\[\]]""", "", "&".join(conditions))
-        if len(scope) > _SCOPE_CHARACTERS_MAX:
-            raise Uncertain("one of its documents names too many profiles")
-        for each in settings:
-            each.scope, each.document = scope, len(self.scopes)
-            if each.key in self.settings:
-                each.obstacle = "it is set more than once"
-            self.settings[each.key] = each
-        self.scopes.append(scope)
+    def spell(self, setting: Setting[P]) -> str:
+        """Return the value of a setting as it is written."""
+        return "\n".join(self.text[start:end] for start, end in setting.spans)
 
     def find_line_end(self, at: int) -> int:
         """Return the position of the next line break, or the end."""
@@ -90,22 +133,44 @@ class Outline(ABC):
         assert rest, "the pattern matches every text"
         return rest.end()
 
+    def find_line_start(self, at: int) -> int:
+        """Return the position behind the last line break, or 0."""
+        start = self.text.rfind("\n", 0, at) + 1
+        return self.text.rfind("\r", start, at) + 1 or start
+
+    def remove_lines(self, start: int, end: int) -> Edit:
+        """Return the edit that removes the lines of a place, with the line break before them."""
+        first = self.find_line_start(start)
+        if first:
+            first -= 2 if self.text.endswith("\r\n", 0, first) else 1
+        return Edit(first, self.find_line_end(end), "")
+
     def apply(self, edits: Iterable[Edit]) -> str:
         """Return the edited content, with its own line ends. Edits of one position keep their order."""
-        line_end = found[0] if (found := LINE_END.search(self.text)) else "\n"
-        parts, at = [], 0
+        first_end = LINE_END.search(self.text)
+        line_end = first_end[0] if first_end else "\n"
+        pieces, at = [], 0
         for each in sorted(edits, key=lambda each: each.start):
-            parts += [self.text[at : each.start], LINE_END.sub(line_end, each.text)]
-            at = each.end
-        return "".join([*parts, self.text[at:]])
+            pieces += [self.text[at : each.start], LINE_END.sub(line_end, each.text)]
+            at = max(at, each.end)
+        return "".join([*pieces, self.text[at:]])
 
+    def _add_document(self, parts: Sequence[P]) -> None:
+        scope, own = self._find_scope(parts), dict[str, Setting[P]]()
+        for part in parts:
+            name = split_item(part.name).list_name
+            if name not in own:
+                own[name] = Setting(name, scope, len(self.scopes))
+            own[name].add(part)
+        for each in own.values():
+            if each.key in self.settings:  # documents with the same profiles count as one
+                each.obstacle = REPEATED
+            self.settings[each.key] = each
+        self.scopes.append(scope)
 
-def relax(name: str) -> str:
-    """Return the form in which Spring takes ``max-size`` for ``maxSize``, and an item for a part of its list."""
-    return re.sub(r"[-_]|\[\d*].*", "", name).lower()
-
-
-def list_sections(name: str) -> list[str]:
-    """Return ``a.b`` and ``a`` for ``a.b.c``. Only the first levels count, which bounds the work."""
-    parts = name.split(".", 32)
-    return [".".join(parts[:count]) for count in range(len(parts) - 1, 0, -1)]
+    def _find_scope(self, parts: Sequence[P]) -> str:
+        conditions = [self.text[each.start : each.end] for each in parts if relax(each.name) in _CONDITIONS]
+        scope = re.sub(r"""[\s"'\[\]]""", "", "&".join(conditions))
+        if len(scope) > _SCOPE_CHARACTERS_MAX:
+            raise Uncertain("one of its documents names too many profiles")
+        return scope

@@ -1,60 +1,68 @@
 """The keys of a properties file."""
 
-import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from itertools import groupby
-from typing import Final
+from itertools import groupby, pairwise
+from typing import Self
 
-from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Setting, Uncertain, list_sections
+from nacos_core.formats.keys.names import list_sections, split_item
+from nacos_core.formats.keys.outline import LINE_END, REPEATED, Edit, Outline, Part, Setting
 from nacos_core.formats.properties import Entry, read_entries
 
-_CONTINUATION: Final = r"\\(?:\r\n|\r|\n)[ \t\f]*+"
-_BLANKS: Final = rf"(?:[ \t\f]|{_CONTINUATION})*+"
-_LINE: Final = re.compile(
-    rf"[#!][^\r\n]*+|(?=\S)(?:{_CONTINUATION}|\\.|[^\\=: \t\f\r\n])*+{_BLANKS}[=:]?[ \t\f]*+"
-    rf"(?P<value>(?:{_CONTINUATION}|\\.?|[^\\\r\n]++)*+)"
-)
-_ITEM: Final = re.compile(r"\[\d*].*")
 
+class PropertiesOutline(Outline[Part]):
+    """Lines of a list that follow each other are one part."""
 
-@dataclass(kw_only=True)
-class _Property(Setting):
-    line_start: int
+    def _read(self) -> Iterator[Sequence[Part]]:
+        for entries in read_entries(self.readable):
+            groups = groupby(entries, lambda each: split_item(each.name).list_name)
+            yield [self._join(list(lines)) for _, lines in groups]
 
+    def _join(self, lines: list[Entry]) -> Part:
+        items = [item for line in lines for item in line.expand()]
+        values: dict[str, object] = {split_item(each.name).item: each.value for each in items}
+        first = lines[0]
+        start = first.value_start if len(lines) == 1 else first.start
+        part = Part(first.name, values, first.start, start, lines[-1].end)
+        part.obstacle = REPEATED if len(values) < len(items) else ""
+        gaps = (self.text[one.end : other.start] for one, other in pairwise(lines))
+        part.comments = [line.strip() for gap in gaps for line in LINE_END.split(gap) if line.strip()]
+        return part
 
-class PropertiesOutline(Outline):
-    """The lines of a list are one setting, whose value includes their names."""
-
-    def _read(self) -> Iterator[Sequence[Setting]]:
-        lines = [each for each in _LINE.finditer(self.readable) if each["value"] is not None and each[0][0] not in "=:"]
-        documents = read_entries(LINE_END.split(self.readable))
-        if len(lines) != sum(map(len, documents)):
-            raise Uncertain("one of its lines is no property")
-        places = iter(lines)
-        for entries in documents:
-            groups = groupby(zip(entries, places, strict=False), lambda pair: _ITEM.sub("", pair[0].name))
-            yield [self._join(name, list(own)) for name, own in groups]
-
-    def _join(self, name: str, lines: list[tuple[Entry, re.Match[str]]]) -> _Property:
-        values = {entry.name: entry.value for entry, _ in lines}
-        first, end = lines[0][1], lines[-1][1].end()
-        start = first.start("value") if len(lines) == 1 and name in values else first.start()
-        comments = [each[0] for each in _LINE.finditer(self.text, first.start(), end) if each["value"] is None]
-        obstacle = "it is set more than once" if len(values) < len(lines) else ""
-        return _Property(name, values, start, end, obstacle, comments=comments, line_start=first.start())
-
-    def take(self, source: Outline, chosen: Sequence[Setting]) -> Iterator[Edit]:
-        """Put a new key behind the last one of its section."""
-        last = {(it.scope, name): it.end for it in self.settings.values() for name in (*list_sections(it.name), "")}
+    def take(self, source: Self, chosen: Sequence[Setting[Part]]) -> Iterator[Edit]:
+        """Replace a value in its place, and put a new key behind the last one of its section."""
+        section_ends = self._find_section_ends()
+        # A new key may go to the position at which a replaced value begins and ends, so values come first.
         for new in sorted(chosen, key=lambda each: each.key not in self.settings):
-            assert isinstance(new, _Property), "both sides have one format"
-            old, line = self.settings.get(new.key), source.text[new.line_start : new.end]
-            if not isinstance(old, _Property):
-                ends = (last.get((new.scope, name)) for name in (*list_sections(new.name), ""))
-                at = next(filter(None, ends), len(self.text.rstrip("\r\n")))
-                yield Edit(at, at, f"\n{line}")
-            elif old.line_start < old.start and new.line_start < new.start and self.text[old.start - 1] in "=: \t":
-                yield Edit(old.start, old.end, source.text[new.start : new.end])
+            lines = "\n".join(source.text[each.key_start : each.end] for each in new.parts)
+            old = self.settings.get(new.key)
+            if old is None:
+                at = self._find_place(new, section_ends)
+                yield Edit(at, at, f"\n{lines}")
+            elif self._is_one_value(old) and source._is_one_value(new) and self._has_separator(old.parts[0]):
+                yield Edit(old.parts[0].start, old.parts[0].end, source.spell(new))
             else:
-                yield Edit(old.line_start, old.end, line)
+                first, *others = old.parts
+                yield Edit(first.key_start, first.end, lines)
+                yield from (self.remove_lines(each.key_start, each.end) for each in others)
+
+    def _find_section_ends(self) -> dict[tuple[str, str], int]:
+        """Return the end of the last key, by scope and section. The section ``""`` has all keys."""
+        ends: dict[tuple[str, str], int] = {}
+        for each in self.settings.values():
+            for section in (*list_sections(each.name), ""):
+                ends[each.scope, section] = max(each.parts[-1].end, ends.get((each.scope, section), 0))
+        return ends
+
+    def _find_place(self, new: Setting[Part], section_ends: dict[tuple[str, str], int]) -> int:
+        for section in (*list_sections(new.name), ""):
+            if (new.scope, section) in section_ends:
+                return section_ends[new.scope, section]
+        return len(self.text.rstrip("\r\n"))
+
+    def _is_one_value(self, setting: Setting[Part]) -> bool:
+        first = setting.parts[0]
+        return len(setting.parts) == 1 and not first.has_items and first.key_start < first.start
+
+    def _has_separator(self, part: Part) -> bool:
+        """Return False for a line that is only a name, to which a value would be glued."""
+        return self.text[part.start - 1] in "=: \t"

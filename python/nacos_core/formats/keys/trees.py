@@ -3,192 +3,157 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache
-from itertools import groupby, pairwise
-from typing import Final, NamedTuple
+from itertools import pairwise
+from typing import Final, NamedTuple, Self
 
-from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Setting, Uncertain
-from nacos_core.formats.tree import EXPANDED_CHARACTERS_MAX, JsonReader, Node, read_yaml
+from nacos_core.formats.bracket_reader import read_json
+from nacos_core.formats.keys import names
+from nacos_core.formats.keys.outline import Edit, Outline, Setting, Uncertain
+from nacos_core.formats.keys.tree_edits import TreeEditor, TreePart
+from nacos_core.formats.tree import Node, Tolerance
+from nacos_core.formats.yaml_types import type_of
 
-_COMMENT: Final = re.compile(r"(?:#|//|/\*)[^\r\n]*+")
-_LINE_REST: Final = re.compile(r"[ \t]*+(?P<comma>,?)[ \t]*+(?:(?:#|//)[^\r\n]*+)?(?=[\r\n])")
-_MAVEN_PLACEHOLDER: Final = re.compile(r"(?<=[:-] )@(?=[\w.-]++@)")
-
-
-@dataclass(kw_only=True)
-class _Leaf(Setting):
-    path: tuple[Node, ...]
-    """The keys that lead to it."""
-
-
-class _Place(NamedTuple):
-    """The innermost section that a new key finds in the target."""
-
-    depth: int
-    section: Node
-    key: Node | None
+EXPANDED_CHARACTERS_MAX: Final = 8 * 1024 * 1024
+"""Aliases repeat values, and nesting repeats names."""
+_NODE_CHARACTERS: Final = 40
+"""Stands for the memory of a value, even of an empty one."""
+_comment = re.compile(r"(?:#|//|/\*)[^\r\n]*+")
 
 
-class YamlOutline(Outline):
-    """A new key goes to the end of its section, with the nesting that it has in the source."""
+class _Pair(NamedTuple):
+    """A key of a mapping with its value."""
+
+    key: Node
+    value: Node
+    is_merged: bool = False
+    """``<<`` has brought it."""
+
+
+@dataclass(frozen=True)
+class _Section:
+    """The way to a mapping."""
+
+    name: str = ""
+    path: tuple[Node, ...] = ()
+    is_shared: bool = False
+    """It is written elsewhere, so an edit would change other keys too."""
+    outermost_key: Node | None = None
+    """See ``TreePart``."""
+
+
+class YamlOutline(Outline[TreePart]):
+    """Keys are the dotted names of the nested mappings."""
+
+    def take(self, source: Self, chosen: Sequence[Setting[TreePart]]) -> Iterator[Edit]:
+        """Replace values in their places, and add the other keys to their sections."""
+        return TreeEditor(self, self._roots, source).take(chosen)
 
     def _parse(self) -> list[Node]:
-        return read_yaml(_MAVEN_PLACEHOLDER.sub("\ue000", self.readable))
+        from nacos_core.formats.yaml_reader import read_yaml  # PyYAML takes long to import
 
-    def _read(self) -> Iterator[Sequence[Setting]]:
-        self._roots = [each for each in self._parse() if each.type != "null"]
-        self._names_count = 0
-        self._index = cache(lambda section: {key.text: (key, value) for key, value in section.pairs})
+        return read_yaml(self.readable, Tolerance.SOURCE_FILES)
+
+    def _identify(self, scalar: Node) -> object:
+        """Return an object that is equal for equal values in any quotes."""
+        return type_of(scalar), scalar.text
+
+    def _read(self) -> Iterator[Sequence[TreePart]]:
+        self._roots = [each for each in self._parse() if type_of(each) != "null"]
+        self._expanded_count = 0
         for root in self._roots:
             if root.kind != "mapping":
                 raise Uncertain("it is a list or a single value, which has no keys")
-            yield list(self._flatten(root, (), is_shared=False))
+            yield list(self._list_parts(root, _Section()))
 
-    def _flatten(self, section: Node, path: tuple[Node, ...], *, is_shared: bool) -> Iterator[_Leaf]:
-        for key, value, is_merged in _list_pairs(section):
-            own, shares = (*path, key), is_shared or is_merged or value.is_alias or key.is_alias
-            if key.kind != "scalar":
-                raise Uncertain("one of its keys is no text")
-            if value.pairs:
-                yield from self._flatten(value, own, is_shared=shares)
+    def _list_parts(self, mapping: Node, section: _Section) -> Iterator[TreePart]:
+        for key, value, is_merged in self._list_pairs(mapping):
+            name, path = names.join(section.name, self._name(key)), (*section.path, key)
+            is_shared = section.is_shared or is_merged or value.is_alias or key.is_alias
+            outermost_key = (section.outermost_key or key) if len(mapping.children) == 2 else key
+            item = names.split_item(name).item
+            if not item and self._has_settings(value):
+                yield from self._list_parts(value, _Section(name, path, is_shared, outermost_key))
                 continue
-            name = ".".join(map(self._name, own)).replace(".[", "[")
-            self._names_count += len(name)
-            if self._names_count > EXPANDED_CHARACTERS_MAX:
-                raise Uncertain("its keys are too many or too long")
-            yield _Leaf(
+            self._count(len(name))
+            yield TreePart(
                 name,
-                value.to_value(),
+                dict(self._list_values(value, item)),
+                key.start,
                 value.start,
                 value.end,
-                obstacle="it comes from an alias" if shares else "",
-                is_vacant=value.kind == "mapping" or value.start == value.end,
-                comments=() if shares else self._list_comments(key, value),
-                path=own,
+                obstacle="it comes from an alias" if is_shared else "",
+                is_vacant=not value.children and (value.kind == "mapping" or value.is_omitted),
+                comments=() if is_shared else self._list_comments(key, value),
+                path=path,
+                section_name=section.name,
+                section=mapping,
+                outermost_key=outermost_key,
             )
 
-    def _name(self, key: Node) -> str:
-        has_reference = self._spell(key) != self.readable[key.start : key.end]
-        return self._spell(key) if has_reference else key.text
+    def _has_settings(self, node: Node) -> bool:
+        """Return False for a value, and for a mapping that spells a list with keys such as ``"[0]"``."""
+        return not all(names.is_item(key.text) for key, _ in node.pairs)
 
-    def _spell(self, node: Node) -> str:
-        return self.text[node.start : node.end]
+    def _list_values(self, node: Node, name: str) -> Iterator[tuple[str, object]]:
+        """Yield the single values with the names that Spring gives them, so that all spellings of a list agree."""
+        self._count(_NODE_CHARACTERS + len(name) + len(node.text))
+        if node.kind == "scalar":
+            yield name, self._identify(node)
+        elif not node.children:
+            yield name, node.kind
+        elif node.kind == "list":
+            for index, item in enumerate(node.children):
+                yield from self._list_values(item, f"{name}[{index}]")
+        else:
+            for key, value, _ in self._list_pairs(node):
+                yield from self._list_values(value, names.join(name, key.text))
+
+    def _list_pairs(self, mapping: Node) -> list[_Pair]:
+        """Return the own pairs of a mapping, and then those that ``<<`` adds."""
+        self._count(_NODE_CHARACTERS * len(mapping.children) // 2)
+        pairs: dict[str, _Pair] = {}
+        merged: list[Node] = []
+        for key, value in mapping.pairs:
+            if key.kind != "scalar":
+                raise Uncertain("one of its keys is no text")
+            if type_of(key) == "merge":
+                merged += value.children if value.kind == "list" else [value]
+            elif key.text in pairs:
+                raise Uncertain("one of its sections has a key twice")
+            else:
+                pairs[key.text] = _Pair(key, value)
+        for each in merged:
+            for key, value, _ in self._list_pairs(each):
+                pairs.setdefault(key.text, _Pair(key, value, is_merged=True))
+        return list(pairs.values())
+
+    def _count(self, characters_count: int) -> None:
+        self._expanded_count += characters_count
+        if self._expanded_count > EXPANDED_CHARACTERS_MAX:
+            raise Uncertain("it is too large once its aliases are expanded and its keys have their whole names")
+
+    def _name(self, key: Node) -> str:
+        written = self.text[key.start : key.end]
+        has_reference = written != self.readable[key.start : key.end]
+        return written if has_reference else key.text
 
     def _list_comments(self, key: Node, value: Node) -> list[str]:
-        parts = [key, *_list_scalars(value), Node("scalar", value.end, value.end)]
-        gaps = [(one.end, other.start) for one, other in pairwise(parts)]
-        gaps += [(it.start, self.find_line_end(it.start)) for it in parts if self._spell(it).startswith(("|", ">"))]
-        return [comment for gap in gaps for comment in _COMMENT.findall(self.text, *gap)]
-
-    def _find_indent(self, node: Node) -> str:
-        """Return the white space at the beginning of the line of a node."""
-        start = self.text.rfind("\n", 0, node.start) + 1
-        line = self.text[start : node.start].rpartition("\r")[2]
-        return line[: len(line) - len(line.lstrip(" \t"))]
-
-    def _move(self, leaf: _Leaf, start: int, indent: str) -> str:
-        """Return the text from ``start`` to the end of a value, for a key with another indentation."""
-        first, *lines = LINE_END.split(self.text[start : leaf.end])
-        own = self._find_indent(leaf.path[-1]) if lines else ""
-        return "\n".join([first, *(each and indent + each.removeprefix(own) for each in lines)])
-
-    def take(self, source: Outline, chosen: Sequence[Setting]) -> Iterator[Edit]:
-        """Replace values in their places, and add the other keys to their sections."""
-        assert isinstance(source, YamlOutline), "both sides have one format"
-        added: dict[_Place, list[_Leaf]] = {}
-        for new in chosen:
-            assert isinstance(new, _Leaf), "both sides have one format"
-            if isinstance(old := self.settings.get(new.key), _Leaf):
-                yield self._replace(old, source, new)
-            else:
-                added.setdefault(self._find_place(new), []).append(new)
-        for place in sorted(added, key=lambda each: -each.depth):  # several sections may end in one line
-            add = self._add_in_brackets if place.section.is_flow else self._add_lines
-            yield from add(place, source, added[place])
-
-    def _replace(self, old: _Leaf, source: "YamlOutline", new: _Leaf) -> Edit:
-        indent = self._find_indent(old.path[-1])
-        if self._is_beside_key(old) and source._is_beside_key(new):
-            return Edit(old.start, old.end, source._move(new, new.start, indent))
-        return Edit(old.path[-1].end, old.end, source._move(new, new.path[-1].end, indent))
-
-    def _is_beside_key(self, leaf: _Leaf) -> bool:
-        return leaf.start < leaf.end and not LINE_END.search(self.text, leaf.path[-1].end, leaf.start)
-
-    def _find_place(self, new: _Leaf) -> _Place:
-        places = []
-        for root in (each for each, scope in zip(self._roots, self.scopes, strict=True) if scope == new.scope):
-            place = _Place(0, root, None)
-            while found := self._index(place.section).get(new.path[place.depth].text):
-                key, value = found
-                if place.depth + 1 == len(new.path):
-                    raise Uncertain(f"{new.key}: the target has a section with this name")
-                if value.is_alias or (value.kind != "mapping" and value.start < value.end):
-                    raise Uncertain(f"{new.key}: in the target, {key.text} is a value or an alias, and no section")
-                place = _Place(place.depth + 1, value, key)
-            places.append(place)
-        return max(places, key=lambda each: each.depth)
-
-    def _find_step(self) -> str:
-        """Return the indentation of one level."""
-        for key, value in self._roots[0].pairs:
-            if step := self._find_indent(key) or (value.pairs and self._find_indent(value.children[0])):
-                return step
-        return "  "
-
-    def _add_lines(self, place: _Place, source: "YamlOutline", leaves: list[_Leaf]) -> Iterator[Edit]:
-        section, step = place.section, self._find_step()
-        indent = self._find_indent(section.children[0]) if section.children else self._find_indent(section) + step
-        at = self.find_line_end(section.end)
-        yield Edit(at, at, source._write(leaves, place.depth, indent, step, is_flow=False))
-
-    def _add_in_brackets(self, place: _Place, source: "YamlOutline", leaves: list[_Leaf]) -> Iterator[Edit]:
-        parts = place.section.children
-        at = parts[-1].end if parts else place.section.start + 1
-        if not parts or not (rest := _LINE_REST.match(self.text, at)):
-            text = source._write(leaves, place.depth, None, "", is_flow=True)
-            yield Edit(at, at, f", {text}" if parts else text)
-            return
-        text = source._write(leaves, place.depth, self._find_indent(parts[-2]), self._find_step(), is_flow=True)
-        yield Edit(at, at, "" if rest["comma"] else ",")
-        yield Edit(rest.end(), rest.end(), text + rest["comma"])
-
-    def _write(self, leaves: list[_Leaf], depth: int, indent: str | None, step: str, *, is_flow: bool) -> str:
-        """Return own leaves with their sections from a depth on: each after a line break, unless ``indent`` is None."""
-        order = {name: number for number, name in enumerate(dict.fromkeys(it.path[depth].text for it in leaves))}
-        line, items = "" if indent is None else f"\n{indent}", []
-        for _, group in groupby(
-            sorted(leaves, key=lambda it: order[it.path[depth].text]), lambda it: it.path[depth].text
-        ):
-            own = list(group)
-            key = own[0].path[depth]
-            if any(len(each.path) == depth + 1 for each in own):
-                items.append(line + self._move(own[0], key.start, indent or ""))
-                continue
-            inner = self._write(own, depth + 1, None if indent is None else indent + step, step, is_flow=is_flow)
-            items.append(f"{line}{self._spell(key)}:" + (f" {{{inner}{line}}}" if is_flow else inner))
-        return ("" if not is_flow else "," if line else ", ").join(items)
+        """Return the comments between a key and the end of its value, and those on the first lines of its blocks."""
+        scalars = [key, *_list_scalars(value)]
+        gaps = [(one.end, other.start) for one, other in pairwise(scalars)]
+        gaps.append((scalars[-1].end, value.end))
+        gaps += [(each.start, self.find_line_end(each.start)) for each in scalars if each.style in ("|", ">")]
+        return [comment for start, end in gaps for comment in _comment.findall(self.text, start, end)]
 
 
 class JsonOutline(YamlOutline):
     """JSON is edited like YAML in brackets."""
 
     def _parse(self) -> list[Node]:
-        return [JsonReader(self.readable).read()]
+        return [read_json(self.readable, Tolerance.SOURCE_FILES)]
 
-
-def _list_pairs(section: Node) -> Iterator[tuple[Node, Node, bool]]:
-    """Yield the keys and values of a mapping, and whether ``<<`` has brought them."""
-    own = [(key, value, False) for key, value in section.pairs if key.type != "merge"]
-    if len(names := {key.text for key, _, _ in own}) < len(own):
-        raise Uncertain("one of its sections has a key twice")
-    yield from own
-    for merged in (value for key, value in section.pairs if key.type == "merge"):
-        sources = merged.children if merged.kind == "list" else [merged]
-        for key, value, _ in (pair for each in sources for pair in _list_pairs(each)):
-            if key.text not in names:
-                names.add(key.text)
-                yield key, value, True
+    def _identify(self, scalar: Node) -> object:
+        return bool(scalar.style), scalar.text
 
 
 def _list_scalars(node: Node) -> Iterator[Node]:

@@ -13,7 +13,8 @@ from itertools import repeat
 from typing import Final, TypeAlias
 
 from nacos_core.formats.difference import unified
-from nacos_core.formats.masking.secret_values import REFERENCE, Secret, read_secrets
+from nacos_core.formats.masking.secret_values import Secret, read_secrets
+from nacos_core.formats.references import REFERENCE
 
 MASK: Final = "******"
 """Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""

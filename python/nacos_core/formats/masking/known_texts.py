@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Final, TypeAlias
 from urllib.parse import unquote
 
+from nacos_core.formats.escapes import BACKSLASH_ESCAPE, read_escape
 from nacos_core.formats.masking.effort import spend
 
 Span: TypeAlias = tuple[int, int]
@@ -21,22 +22,7 @@ _FEW_COUNT: Final = 100
 _SEARCHED_CHARACTERS_MAX: Final = 1024**3
 """The number of searched texts times the length of the content. Beyond it, the content is hidden as a whole."""
 
-_CONTROLS: Final = dict(zip("0abefnrtv", "\0\a\b\x1b\f\n\r\t\v", strict=True))
-BACKSLASH_ESCAPE: Final = (
-    r"\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}"
-    r"|\\(?:u[0-9a-fA-F]{4}|U00(?:0[0-9a-fA-F]|10)[0-9a-fA-F]{4}|x[0-9a-fA-F]{2}|[\s\S])"
-)
 _PERCENT_ESCAPE: Final = r"%[c-fC-F][0-9a-fA-F](?:%[89abAB][0-9a-fA-F]){1,3}|%[0-9a-fA-F]{2}"
-
-
-def read_escape(escape: str) -> str:
-    """Return the character of a ``BACKSLASH_ESCAPE``."""
-    if len(escape) == 2:
-        return _CONTROLS.get(escape[1], escape[1])
-    if escape.count("\\") == 2:
-        return bytes.fromhex(escape.replace("\\u", "")).decode("utf-16-be")
-    return chr(int(escape[2:], 16))
-
 
 _ESCAPES: Final[dict[str, tuple[re.Pattern[str], Callable[[str], str]]]] = {
     "": (re.compile(r"\s+"), str),

@@ -1,7 +1,7 @@
 """Decides by its key and its shape whether a value is a secret (docs/reference/masking.md)."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from functools import lru_cache
 from typing import Final
@@ -12,10 +12,16 @@ from nacos_core.formats.masking.effort import CACHED_COUNT, spend, spend_once
 from nacos_core.formats.masking.known_texts import Span
 
 SECRET_WORDS: Final = (
-    r"pass(?:w(?:or)?d|_?phrase|code)|pass(?!(?-i:[a-z]|(?<=S)[A-Z]))(?<!bypass)(?<!proxy_pass)|pwd|pswd?|secret(?!ar)"
-    r"|token(?!i[sz])|credential|authorization|masterauth|(?:bind|root)pw|(?<![a-z])(?:salt|pw|sk|pin)(?![a-z])"
-    r"|密码|密钥|秘钥|口令|令牌"
+    r"pass(?:w(?:or)?d|_?phrase|code)",
+    r"pass(?!(?-i:[a-z]|(?<=S)[A-Z]))(?<!bypass)(?<!proxy_pass)",
+    *("pwd", "pswd?", "secret(?!ar)", "token(?!i[sz])", "credential", "authorization"),
+    *("masterauth", "bindpw", "rootpw"),
+    *(rf"{word}(?<![a-z]{word})(?![a-z])" for word in ("salt", "pw", "sk", "pin")),  # these only as whole words
+    *("密码", "密钥", "秘钥", "口令", "令牌"),
 )
+"""Patterns for ``match_any``."""
+_FURTHER_CASES: Final = {"i": "\u0130\u0131", "k": "\u212a", "s": "\u017f"}
+"""The letters beyond ASCII that ``re.IGNORECASE`` takes for these."""
 _KINDS: Final = (
     r"api(?: ?v ?\d)?|access|account|app|auth|pri(?:v|vate)?|sign(?:ing)?|(?:en|de)crypt(?:ion)?|master|license"
     r"|aes|rsa|sm ?[24]|hmac|jwt|tls|mch|secret|cipher"
@@ -38,14 +44,29 @@ _HARMLESS_WORDS: Final = (
 """The last word of a key that describes a secret instead of containing it."""
 _TOPICS: Final = ("token", "credential", "authorization", "auth", "key")
 """Sections with these names mostly have settings about their topic. Only their direct values are in doubt."""
-_KEY_CHARACTERS_MAX: Final = 128
+KEY_CHARACTERS_MAX: Final = 128
 """Only the end of a longer part of a key counts."""
+
+
+def match_any(patterns: Iterable[str]) -> str:
+    """Return a pattern for any of these, in any case. Each must begin with a literal in lower case.
+
+    ``re`` skips ahead to the possible first characters only if all are spelled out. That makes a search several times
+    faster than with ``re.IGNORECASE``.
+    """
+    branches = []
+    for pattern in patterns:
+        first, rest = pattern[0], pattern[1:]
+        cases = {first, first.upper(), *_FURTHER_CASES.get(first, "")}
+        branches += [f"{re.escape(each)}(?i:{rest})" for each in sorted(cases)]
+    return "|".join(branches)
+
 
 _word = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+|[^\W\da-zA-Z_]+")
 _segment = re.compile(r"[^.\[\]]+")
-_has_secret_word = re.compile(SECRET_WORDS, re.I).search
+_has_secret_word = re.compile(match_any(SECRET_WORDS)).search
 _ends_as_secret = re.compile(
-    rf"(?:(?:{SECRET_WORDS})s?|(?:{_KINDS}) ?keys?|(?:secret|access ?key) ?id|\bauth)\Z"
+    rf"(?:(?:{'|'.join(SECRET_WORDS)})s?|(?:{_KINDS}) ?keys?|(?:secret|access ?key) ?id|\bauth)\Z"
 ).search
 _ends_as_key = re.compile(r"(?<!mon)(?<!tur)keys?\Z").search
 _ends_as_name = re.compile(rf"\b(?:{_NAMING_KINDS}) ?keys?\Z").search
@@ -129,7 +150,7 @@ class Path(msgspec.Struct, frozen=True, gc=False):
         holder = msgspec.structs.replace(self, parent=None) if self.parent else self
         if _is_value_word(segment):
             return msgspec.structs.replace(self, identity=identity, unnumbered=identity, parent=holder, is_name=False)
-        end = segment[-_KEY_CHARACTERS_MAX:]
+        end = segment[-KEY_CHARACTERS_MAX:]
         spend_once((self.last_word, end), 15 + 2 * len(end))
         last_word, role = _classify(self.last_word, end)
         is_vault = self.is_vault or (role is Role.SECRET and last_word not in _TOPICS)
@@ -175,7 +196,7 @@ def is_secret_name(name: str) -> bool:
 
 def find_role(name: str) -> Role:
     """Return the role of a key outside any section."""
-    return ROOT.child(name[-_KEY_CHARACTERS_MAX:]).role
+    return ROOT.child(name[-KEY_CHARACTERS_MAX:]).role
 
 
 def is_secret(role: Role, value: str) -> bool:
@@ -200,7 +221,7 @@ def find_random(text: str) -> Iterator[Span]:
 
 def _is_random(run: str) -> bool:
     """Return whether letters, digits and cases alternate more often than in words."""
-    run = run[:_KEY_CHARACTERS_MAX]
+    run = run[:KEY_CHARACTERS_MAX]
     spend(len(run) // 2)
     if run.isalpha() or run.startswith(("PBEWith", "PBKDF2With")):  # algorithms of Java
         return bool(_has_hex(run))

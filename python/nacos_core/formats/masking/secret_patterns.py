@@ -17,9 +17,10 @@ from nacos_core.formats.masking.secret_names import (
     find_role,
     is_secret,
     is_secret_name,
+    match_any,
 )
 
-_WORDS: Final = rf"{SECRET_WORDS}|key|auth|identity|(?<=[?&])sig(?==)"
+_WORDS: Final = (*SECRET_WORDS, "key", "auth", "identity", "sig(?<=[?&]sig)(?==)")
 """Parts of the names that may be those of secrets."""
 _NAME_REST: Final = r"[\w.\-\[\]\\]*+"
 _SEPARATOR: Final = r"(?::=|=>|[:=\uff1a])[ \t]*+"
@@ -35,22 +36,24 @@ _WINDOW_CHARACTERS: Final = 4096
 """Searched at once for a word. A search holds the interpreter, so a long one would delay the heartbeats of a leader."""
 _WORD_CHARACTERS: Final = 32
 
-_hint = re.compile(rf"{_WORDS}|@|bearer|\s-[apu]|\{{cipher|ENC\(|\$[1256a]|[\w+/-]{{16}}|\\u", re.I)
+_hint = re.compile(match_any((*_WORDS, "@", "bearer", r"-(?<=\s-)[apu]", "{cipher", r"enc\(", "$[1256a]", "\\u")))
+_long_word = re.compile(r"(?<![\w+/-])[\w+/-]{16}")
 _name_start = re.compile(r"(?<![\w.-])[\w.-]*+\Z")
 _escape = re.compile(r"\\u([0-9a-fA-F]{4})")
 _quoted = re.compile(_QUOTED, re.S)
 _bracket = re.compile(rf"{_QUOTED}|(?<=\s)(?:#|//)[^\n]*+|[\[\]{{}}]", re.S)
 _rest_of_line = re.compile(r"(?:[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
 _next_line = re.compile(r"(?:[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
-_line_key = re.compile(r"(?<![^\r\n])([ \t\ufeff]*+(?:[#!;/]++[ \t]*+|[-?][ \t]++)*+)([^\r\n:=\uff1a<{,]*+)")
+_line_key = re.compile(
+    r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?:[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a<{,]*+)"
+)
 _table = re.compile(r"^[ \t\ufeff]*+\[([^\n=,#;]*+)(?:[#;].*+)?$", re.M)
 _assignment = re.compile(r"^[ \t]*+(?:[\w.\-]++[ \t]*+=[ \t]*+(?=[^\s=])|(?=\S))", re.M)
 _separator = re.compile(rf"\s*+{_SEPARATOR}")
 _first_word = re.compile(r"([^\s\"']++)[ \t]++(?=\S)")
 _inline_key = re.compile(
-    rf"(?:{_WORDS}){_NAME_REST}((?:(?:''|[\"']|&quot;)\]?\s*+|[ \t]*+){_SEPARATOR}"
-    r"|(?:[ \t]++|\()(?=[\"'][^\s\"',\]}])|(?<=[A-Z])',[ \t]*+(?='[^']*+'\)))?",
-    re.I,
+    rf"(?:{match_any(_WORDS)})(?i:{_NAME_REST}((?:(?:''|[\"']|&quot;)\]?\s*+|[ \t]*+){_SEPARATOR}"
+    r"|(?:[ \t]++|\()(?=[\"'][^\s\"',\]}])|(?<=[A-Z])',[ \t]*+(?='[^']*+'\)))?)"
 )
 _option = re.compile(
     r"(?:(?<![\w-])--|Header=|\bENV )([\w.-]++)[\"']?(?:,\s*+|[ \t]*+\r?\n[ \t]*+-[ \t]++|[ \t]++)(?=[^\s-])"
@@ -107,11 +110,11 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
     spend(20 + len(text) // 2 + sum(map(text.count, "\r\n<:@-")))
     spans = list(_scan_lines(text, type))
     spans += _scan_inline(text, {start for start, _ in spans} | {start - 1 for start, _ in spans})
-    for scan in (_scan_options, _scan_commands, _scan_pairs, _scan_tables, _scan_addresses):
-        spans += scan(text)
+    for sign, scan in _SCANS:
+        if sign.search(text):
+            spans += scan(text)
     if type in ("xml", "html") or text.lstrip().startswith("<") or "</" in text or "/>" in text:
         spans += _scan_elements(text)
-    spans += (found.span(1) for pattern in (_bearer, _private_key) for found in pattern.finditer(text))
     if "&" in text and any(_alias.search(text[start:end]) for start, end in spans):
         spans += _scan_anchors(text)
     if finds_random:
@@ -125,7 +128,10 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
 
 def has_hint(text: str) -> bool:
     """Return whether a text is worth a scan."""
-    return _search(_hint, text) is not None
+    if len(text) > _WINDOW_CHARACTERS:
+        return bool(_search(_hint, text) or _search(_long_word, text))
+    spend(1 + len(text) // 3)
+    return bool(_hint.search(text) or _long_word.search(text))
 
 
 def _is_secret_name(name: str) -> bool:
@@ -149,28 +155,44 @@ def _search(pattern: re.Pattern[str], text: str, at: int = 0) -> re.Match[str] |
 def _scan_lines(text: str, type: str) -> Iterator[Span]:
     """Yield the values of keys that begin a line."""
     at = 0
-    while at < len(text) and (found := _line_key.search(text, at)):
-        at, (prefix, key) = found.end() + 1, found.groups()
-        if not has_hint(key):
-            continue
-        is_comment, separator = "#" in prefix, _separator.match(text, found.end())
-        word = _first_word.match(text, found.start(2))
-        is_spaced = word and _is_secret_name(word[1]) and not (separator and separator.start() == word.end())
-        if word and is_spaced and not is_comment and (type in ("properties", "text", "env") or text[word.end()] == "{"):
-            start = word.end()
-        elif separator and _is_secret_name(key) and not _is_address(key, text, found.end()):
-            start = separator.end()
-        else:
-            continue
-        if _prose.match(text, start) and find_role(key) is not Role.SECRET:
-            continue
-        is_closed = key.startswith('"') or type == "xml" or _closed_assignment.match(text, found.end())
-        at = _end_of_token(text, start) if is_closed else 0
-        if reference := _reference.match(text, start):
-            at = reference.end()
-        elif not (at and _after_value.match(text, at)):
-            at = _end_of_block(text, start, len(prefix), is_comment, has_tokens=type != "properties")
-        yield _without_quotes(text, start, at)
+    while at < len(text) and (line := _line_key.search(text, at)):
+        at = line.end() + 1
+        start = _find_line_value(text, type, line) if has_hint(line["key"]) else None
+        if start is not None:
+            at = _end_of_line_value(text, type, line, start)
+            yield _without_quotes(text, start, at)
+
+
+def _find_line_value(text: str, type: str, line: re.Match[str]) -> int | None:
+    """Return the start of the value of a line, or None unless its key is that of a secret."""
+    key, separator = line["key"], _separator.match(text, line.end())
+    start = _find_spaced_value(text, type, line, separator)
+    if start is None and separator and _is_secret_name(key) and not _is_address(key, text, line.end()):
+        start = separator.end()
+    if start is not None and _prose.match(text, start) and find_role(key) is not Role.SECRET:
+        return None  # a sentence that explains a doubtful key
+    return start
+
+
+def _find_spaced_value(text: str, type: str, line: re.Match[str], separator: re.Match[str] | None) -> int | None:
+    """Return the start of the value in ``password hunter2``, as properties and Redis write it."""
+    word = _first_word.match(text, line.start("key"))
+    if word is None or not _is_secret_name(word[1]) or (separator and separator.start() == word.end()):
+        return None
+    is_allowed = type in ("properties", "text", "env") or text[word.end()] == "{"
+    return word.end() if is_allowed and "#" not in line["prefix"] else None  # in a comment it is prose
+
+
+def _end_of_line_value(text: str, type: str, line: re.Match[str], start: int) -> int:
+    if reference := _reference.match(text, start):
+        return reference.end()
+    # JSON, XML and TOML end a value with its quote or bracket, even if more follows in the line.
+    if line["key"].startswith('"') or type == "xml" or _closed_assignment.match(text, line.end()):
+        end = _end_of_token(text, start)
+        if end and _after_value.match(text, end):
+            return end
+    prefix = line["prefix"]
+    return _end_of_block(text, start, len(prefix), "#" in prefix, has_tokens=type != "properties")
 
 
 def _is_address(key: str, text: str, at: int) -> bool:
@@ -295,6 +317,14 @@ def _scan_elements(text: str) -> Iterator[Span]:
             yield tag.end(), at
 
 
+def _scan_bearers(text: str) -> Iterator[Span]:
+    return (found.span(1) for found in _bearer.finditer(text))
+
+
+def _scan_private_keys(text: str) -> Iterator[Span]:
+    return (found.span(1) for found in _private_key.finditer(text))
+
+
 def _scan_anchors(text: str) -> Iterator[Span]:
     """Yield all values of YAML with an anchor, because a secret refers to one."""
     at = 0
@@ -302,6 +332,18 @@ def _scan_anchors(text: str) -> Iterator[Span]:
         line_start = max(text.rfind("\n", at, found.start()) + 1, at)
         at = _end_of_block(text, found.end(), _end_of(_blank, text, line_start) - line_start)
         yield found.end(), at
+
+
+_SCANS: Final = (
+    (re.compile(r"--|Header=|ENV "), _scan_options),
+    (_program, _scan_commands),
+    (re.compile(match_any(["value"])), _scan_pairs),
+    (re.compile(r"\["), _scan_tables),
+    (re.compile(r"@"), _scan_addresses),
+    (re.compile(r"Bearer "), _scan_bearers),
+    (re.compile(r"PRIVATE KEY"), _scan_private_keys),
+)
+"""Each scan with a sign without which it finds nothing. Most values have none, and a sign is much cheaper to seek."""
 
 
 def _column(text: str, first: int, at: int) -> int:

@@ -9,21 +9,20 @@ import msgspec
 
 from nacos_core.formats.masking.effort import TooMuchWork, limited, spend
 from nacos_core.formats.masking.known_texts import Reading, Span, find_known, read_all
-from nacos_core.formats.masking.leaves import Leaf, read_leaves
+from nacos_core.formats.masking.leaf import Leaf
+from nacos_core.formats.masking.leaves import read_leaves
+from nacos_core.formats.masking.roles import PLACEHOLDER, assign_roles
 from nacos_core.formats.masking.secret_names import ROOT, Path, Role, is_secret, is_secret_name
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_text
+from nacos_core.formats.references import REFERENCE, blank_references
 
-REFERENCE: Final = re.compile(
-    r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+[a-z]++ *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"
-)
-"""A reference of a template to a named value, also one whose opening is escaped, or such an opening alone."""
 UNREAD: Final = "unread"
 """The kind of a secret that is the whole content, because its search would take too long."""
 _DEPTH_MAX: Final = 4
 """A document that is nested in more values or comments counts as a secret, because each level reads it again."""
+_TRAILER_DISTANCE_CHARACTERS: Final = 80
+"""A comment that is further away is not checked for standing in the line of a value."""
 
-_placeholder = re.compile(r"\$\{([\w.\-\[\]]++)(?::-?(.*))?\}", re.S)
-_is_option = re.compile(r"--[\w.-]++").fullmatch
 _is_former_secret = re.compile(r"\A\s*+[!-~]++\Z|(?<![!-~])(?!http)(?=[!-~]{5})[!-/:-~]*+\d").search
 _is_frame = re.compile(
     r"(?:Bearer|Basic|\$\{[\w.\[\]-]++:-?|\\?[\"']|[\s{};])*+(?:(?<=\s)#(?: [A-Za-z,.!]++){2,}+)?"
@@ -65,7 +64,7 @@ def read_secrets(content: str, type: str, known: Collection[str] = ()) -> list[S
 
 def _read_secrets(content: str, type: str, known: Collection[str]) -> list[Secret]:
     spend(4 * content.count("${{"))
-    text = REFERENCE.sub(lambda found: "1".ljust(len(found[0]), "_"), content)  # valid wherever a value may stand
+    text = blank_references(content)
     leaves = read_leaves(text, type)
     secrets = _scan(text, type, leaves, ROOT, 0)
     if text != content:
@@ -81,65 +80,14 @@ def _scan(text: str, type: str, leaves: list[Leaf] | None, root: Path, depth: in
     secrets: list[Secret] = []
     trailed_at = -1
     """The end of the last value of a secret's key. A comment in the same line often has its former value."""
-    for leaf, role, place in _assign_roles(leaves):
-        if leaf.kind == "comment" and trailed_at >= 0 and leaf.start - trailed_at < 80:
+    for each in assign_roles(leaves):
+        leaf, role, place = each.leaf, each.role, each.place
+        if leaf.kind == "comment" and trailed_at >= 0 and leaf.start - trailed_at < _TRAILER_DISTANCE_CHARACTERS:
             secrets += _scan_trailer(text, trailed_at, leaf)
-        if leaf.value and leaf.kind != "alias":
-            secrets += _map_to_source(text, leaf, place, _scan_leaf(leaf, role, place, type, depth))
+        if leaf.value and (found := _scan_leaf(leaf, role, place, type, depth)):
+            secrets += _map_to_source(text, leaf, place, found)
         trailed_at = leaf.end if role is Role.SECRET and (not leaf.value or is_secret(role, leaf.value)) else -1
     return secrets
-
-
-def _assign_roles(leaves: list[Leaf]) -> list[tuple[Leaf, Role, int]]:
-    """Return each leaf with its role and its place. Both can depend on other leaves."""
-    spend(10 + 6 * len(leaves))
-    values = [each for each in leaves if each.kind not in ("comment", "key")]
-    names = {
-        each.path.parent.identity: ROOT.child(each.value[-128:])
-        for each in values
-        if each.path.parent and each.path.is_name
-    }
-    with_value = {each.path.identity for each in values if not each.path.is_name}
-    with_value |= {each.path.parent.identity for each in values if each.path.parent and not each.path.is_name}
-    found: list[tuple[Leaf, Role, int]] = []
-    referred: set[int] = set()
-    option = ""
-    for leaf in leaves:
-        path = leaf.path
-        role, place = path.role, path.identity
-        holder = path if path.identity in names or path.parent is None else path.parent
-        if leaf.kind in ("comment", "key"):
-            found.append((leaf, Role.ORDINARY, hash((place, leaf.kind))))
-            continue
-        if path.is_name:
-            role = Role.ORDINARY if role is Role.KEY and holder.identity in with_value else role
-        elif name := names.get(holder.identity):  # `name: DB_PASSWORD` with `value: ...`
-            place = hash((holder.unnumbered, name.identity))
-            role = name.role if role is Role.ORDINARY or name.role is Role.SECRET else role
-        if path.last_word == "secrets" and ROOT.child(f"secrets.{leaf.value[:128]}.file").identity in with_value:
-            role = Role.ORDINARY  # a service of Docker Compose names a file
-        if option and is_secret_name(option) and not _is_option(leaf.value):  # `["--password", "..."]`
-            role = Role.SECRET
-        option = leaf.value if _is_option(leaf.value) else ""
-        if role is Role.SECRET and (placeholder := _placeholder.fullmatch(leaf.value)):
-            referred.add(ROOT.child(placeholder[1]).identity)
-        found.append((leaf, role, place))
-    _follow_references(found, referred)
-    return found
-
-
-def _follow_references(found: list[tuple[Leaf, Role, int]], referred: set[int]) -> None:
-    """Make the values secret that a secret repeats by an alias or a placeholder. Anchors precede their aliases."""
-    first_by_last: dict[int, int] = {}
-    first = len(found)
-    for number in reversed(range(len(found))):
-        leaf, role, place = found[number]
-        first = min(first, first_by_last.get(number, first))
-        if (number >= first or place in referred) and leaf.kind not in ("comment", "key"):
-            role = Role.SECRET
-            found[number] = leaf, role, place
-        if leaf.target and is_secret(role, "?"):
-            first_by_last[leaf.target[-1]] = min(leaf.target[0], first_by_last.get(leaf.target[-1], number))
 
 
 def _scan_leaf(leaf: Leaf, role: Role, place: int, type: str, depth: int) -> list[Secret]:
@@ -148,7 +96,7 @@ def _scan_leaf(leaf: Leaf, role: Role, place: int, type: str, depth: int) -> lis
         return _scan_comment(leaf, place, type, depth)
     value, start = leaf.value, 0
     for _ in range(_DEPTH_MAX):  # only the default of `${NAME:default}` is a value
-        found = _placeholder.fullmatch(value)
+        found = PLACEHOLDER.fullmatch(value)
         if found is None or found[2] is None or "}" in found[2].partition("{")[0]:
             break
         if role in (Role.ORDINARY, Role.PUBLIC) and is_secret_name(found[1]):
@@ -193,8 +141,6 @@ def _scan_trailer(text: str, value_end: int, comment: Leaf) -> Iterator[Secret]:
 
 def _map_to_source(text: str, leaf: Leaf, place: int, secrets: list[Secret]) -> list[Secret]:
     """Turn places in the value of a leaf into places in the text. If its spelling is unclear, hide all of it."""
-    if not secrets:
-        return []
     spend(10 * len(secrets))
     source, replace = text[leaf.start : leaf.end], msgspec.structs.replace
     if source == leaf.value or leaf.kind == "comment":
@@ -234,7 +180,7 @@ def _place_known(content: str, leaves: list[Leaf] | None, spans: list[Span]) -> 
     if not leaves:
         yield from _place_in_lines(content, ROOT, spans, "known")
         return
-    places = sorted((leaf.start, place) for leaf, _, place in _assign_roles(leaves))
+    places = sorted((each.leaf.start, each.place) for each in assign_roles(leaves))
     for start, end in spans:
         place = places[max(bisect_right(places, start, key=lambda each: each[0]) - 1, 0)][1]
         yield Secret(start, end, place, content[start:end], "known")

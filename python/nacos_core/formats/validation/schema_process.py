@@ -19,13 +19,14 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
-from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
-from nacos_core.formats.properties import find_malformed_escape
+from nacos_core.formats.documents import decode_json, describe_offset, load_toml
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
+from nacos_core.formats.tree import Node
+from nacos_core.formats.validation.property_rules import find_malformed_escape
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     import jsonschema_rs
-    import yaml
 
 _LENGTH_BYTES: Final = 4
 _REASON_CHARACTERS_MAX: Final = 300
@@ -116,22 +117,8 @@ def _cut(text: str) -> str:
     return text if len(text) <= _REASON_CHARACTERS_MAX else f"{text[:_REASON_CHARACTERS_MAX]}..."
 
 
-def _read_json(content: bytes, type: Any = Any) -> Any:
-    try:
-        return msgspec.json.decode(content, type=type)
-    except msgspec.ValidationError:  # its text has the names that lead to the number
-        raise Malformed("a number is out of range") from None
-    except msgspec.DecodeError as error:  # its texts are constant, but count bytes
-        problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
-        raise Malformed(f"{problem}, at {_place_of(content, int(offset))}" if offset else problem) from None
-
-
-def _place_of(content: bytes, offset: int) -> str:
-    return describe_place(content[:offset].decode(errors="ignore"))
-
-
 def _check_json(content: bytes) -> None:
-    _read_json(content, msgspec.Raw)  # parses everything without creating objects
+    decode_json(content, msgspec.Raw)  # parses everything without creating objects
 
 
 def _check_xml(content: bytes) -> None:
@@ -152,11 +139,11 @@ def _check_xml(content: bytes) -> None:
 
 def _check_properties(content: bytes) -> None:
     if (offset := find_malformed_escape(content)) is not None:
-        raise Malformed(f"\\u must be followed by four hexadecimal digits, at {_place_of(content, offset)}")
+        raise Malformed(f"\\u must be followed by four hexadecimal digits, at {describe_offset(content, offset)}")
 
 
-def _read_yaml(content: bytes) -> "list[yaml.Node]":
-    """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
+def _read_yaml(content: bytes) -> list[Node]:
+    """Extend the timer meanwhile: a parser in Python needs about a second for the longest YAML."""
     from nacos_core.formats.validation import yaml_rules
 
     with PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND):
@@ -164,7 +151,7 @@ def _read_yaml(content: bytes) -> "list[yaml.Node]":
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
-    return [_read_json(content)]
+    return [decode_json(content)]
 
 
 def _parse_toml(content: bytes) -> Iterable[Any]:
@@ -172,24 +159,16 @@ def _parse_toml(content: bytes) -> Iterable[Any]:
 
 
 def _read_toml(content: bytes) -> dict[str, Any]:
-    import tomllib
-
-    text = content.decode()
-    check_toml_keys(text)
-    try:
-        return tomllib.loads(text)
-    except ValueError as error:
-        raise explain_toml(error, text) from None
+    return load_toml(content.decode())
 
 
 def _parse_yaml(content: bytes) -> Iterable[Any]:
-    from yaml import YAMLError
-    from yaml.constructor import SafeConstructor
+    from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct
 
     roots = _read_yaml(content)
     try:
-        return [_as_json(SafeConstructor().construct_document(root)) for root in roots]
-    except (YAMLError, LookupError, ValueError):
+        return [_as_json(construct(root)) for root in roots]
+    except CONSTRUCTION_ERRORS:
         raise _CheckFailed("content", "it has a key or a value that JSON cannot express") from None
 
 

@@ -6,45 +6,44 @@ Spring first builds maps and lists from the nodes, and then flattens them into p
 import base64
 import re
 from collections.abc import Callable, Hashable, Iterator
-from contextlib import suppress
 from typing import Final, NamedTuple
 
 import yaml
 from yaml.constructor import SafeConstructor
 
-from nacos_core.formats import yaml_native
 from nacos_core.formats.parse_errors import Malformed, explain_repeated
-from nacos_core.formats.yaml_syntax import TAG_PREFIX, compose
+from nacos_core.formats.tree import Node, Tolerance
+from nacos_core.formats.yaml_reader import read_yaml
+from nacos_core.formats.yaml_types import type_of
 
 _UNKNOWN_TAG: Final = "unknown tag; put a value that begins with ! in quotes"
 _OTHER_TYPE: Final = "the value does not fit its type; put a text in quotes"
-_COLLECTION_TYPES: Final = {
-    "map": yaml.MappingNode,
-    "set": yaml.MappingNode,
-    "seq": yaml.SequenceNode,
-    "omap": yaml.SequenceNode,
-    "pairs": yaml.SequenceNode,
-}
+_COLLECTION_KINDS: Final = {"map": "mapping", "set": "mapping", "seq": "list", "omap": "list", "pairs": "list"}
+_constructor = SafeConstructor()
 
 
-def _read_binary(node: yaml.ScalarNode) -> object:
-    text = re.sub(r"\s", "", node.value)
+def _read_binary(node: Node) -> object:
+    text = re.sub(r"\s", "", node.text)
     base64.b64decode(text if "=" in text else text + "=" * (-len(text) % 4), validate=True)
     return node  # Java compares arrays by identity
 
 
-def _read_timestamp(node: yaml.ScalarNode) -> object:
-    if not SafeConstructor.timestamp_regexp.match(node.value):
+def _read_timestamp(node: Node) -> object:
+    if not SafeConstructor.timestamp_regexp.match(node.text):
         raise ValueError
-    return node.value
+    return node.text
 
 
-_SCALAR_TYPES: Final[dict[str, Callable[[yaml.ScalarNode], object]]] = {
-    "str": lambda node: node.value,
+def _read_float(node: Node) -> object:
+    return repr(_constructor.construct_yaml_float(yaml.ScalarNode("", node.text)))  # in Java, NaN equals itself
+
+
+_SCALAR_TYPES: Final[dict[str, Callable[[Node], object]]] = {
+    "str": lambda node: node.text,
     "null": lambda node: None,
-    "bool": lambda node: SafeConstructor.bool_values.get(node.value.lower()),
-    "int": SafeConstructor().construct_yaml_int,
-    "float": lambda node: repr(SafeConstructor().construct_yaml_float(node)),  # in Java, NaN equals itself
+    "bool": lambda node: SafeConstructor.bool_values.get(node.text.lower()),
+    "int": lambda node: _constructor.construct_yaml_int(yaml.ScalarNode("", node.text)),
+    "float": _read_float,
     "binary": _read_binary,
     "timestamp": _read_timestamp,
 }
@@ -53,121 +52,133 @@ _SCALAR_TYPES: Final[dict[str, Callable[[yaml.ScalarNode], object]]] = {
 class _Entry(NamedTuple):
     """A key with its value."""
 
-    key: yaml.Node
-    value: yaml.Node
+    key: Node
+    value: Node
     is_inline: bool = False
     """It comes from ``<<`` without an alias, or from an ordered map. Spring wraps such keys, so they are no texts."""
 
 
-def read(text: str) -> list[yaml.Node]:
+def read(text: str) -> list[Node]:
     """Return the root of each document.
 
     Raises:
         Malformed: Spring Boot does not load the text.
     """
-    if (roots := yaml_native.compose(text)) is not None:
-        with suppress(Malformed):  # libyaml gives empty values other places
-            return _check(roots)
-    return _check(compose(text))
-
-
-def _check(roots: list[yaml.Node]) -> list[yaml.Node]:
+    text = text.removeprefix("\ufeff")  # Spring's decoder drops it, and the parser skips a second one
+    roots = read_yaml(text, Tolerance.NONE)
     for root in roots:
-        document = _Document()
+        document = _Document(text)
         document.build(root)
         document.flatten(root, is_in_list=False)
     return roots
 
 
-def _type_of(node: yaml.Node) -> str:
-    return node.tag.removeprefix(TAG_PREFIX) if node.tag.startswith(TAG_PREFIX) else ""
+def _list_items(node: Node) -> list[Node]:
+    """Return the children with targets instead of aliases. Spring also names the place of a target in its errors."""
+    return [each.original for each in node.children]
+
+
+def _list_pairs(node: Node) -> list[tuple[Node, Node]]:
+    return [(key.original, value.original) for key, value in node.pairs]
 
 
 class _Document:
     """The checks of one document. Each node is visited once, however many aliases it has."""
 
-    def __init__(self) -> None:
+    def __init__(self, text: str) -> None:
+        self._text = text
         self._numbers: dict[Hashable, int] = {}
-        self._built: dict[yaml.Node, int] = {}
-        self._entries: dict[yaml.Node, list[_Entry]] = {}
-        self._flattened: set[tuple[yaml.Node, bool]] = set()
+        self._built: dict[Node, int] = {}
+        self._entries: dict[Node, list[_Entry]] = {}
+        self._flattened: set[tuple[Node, bool]] = set()
 
-    def build(self, node: yaml.Node) -> int:
+    def build(self, node: Node) -> int:
         """Check a node with all that it contains. Return a number that is the same for equal values."""
         if node not in self._built:
             self._built[node] = self._numbers.setdefault(self._read(node), len(self._numbers))
         return self._built[node]
 
-    def _read(self, node: yaml.Node) -> Hashable:
-        type = _type_of(node)
-        if type in _SCALAR_TYPES and isinstance(node, yaml.ScalarNode):
-            try:
-                return type, _SCALAR_TYPES[type](node)
-            except (ValueError, IndexError):
-                raise Malformed.at(node.start_mark, _OTHER_TYPE) from None
-        is_known = type in _SCALAR_TYPES or type in _COLLECTION_TYPES or type == "merge"
-        if isinstance(node, yaml.SequenceNode) and not node.value and (is_known or not type):
-            return ()  # Spring takes it for an empty text, and ignores its tag
-        if not isinstance(node, _COLLECTION_TYPES.get(type, ())):
-            raise Malformed.at(node.start_mark, _OTHER_TYPE if is_known else _UNKNOWN_TAG)
-        if type == "seq":
-            return tuple(map(self.build, node.value))
-        entries = self._entries[node] = self._read_mapping(node) if type in ("map", "set") else _read_pairs(node)
-        return type, frozenset((self.build(key), type == "set" or self.build(value)) for key, value, _ in entries)
-
-    def _read_mapping(self, node: yaml.Node) -> list[_Entry]:
-        own: dict[int, _Entry] = {}
-        merged: dict[tuple[int, bool], _Entry] = {}
-        for key, value in node.value:
-            if _type_of(key) == "merge":
-                for entry in self._merge(value):
-                    merged.setdefault((self.build(entry.key), entry.is_inline), entry)
-            elif (number := self.build(key)) in own:
-                raise explain_repeated(key, own[number].key)
-            else:
-                own[number] = _Entry(key, value)
-                if _type_of(node) == "map":
-                    self.build(value)  # before later merges refer to it
-        return [*own.values(), *(each for (number, _), each in merged.items() if each.is_inline or number not in own)]
-
-    def _merge(self, value: yaml.Node) -> Iterator[_Entry]:
-        sources = value.value if isinstance(value, yaml.SequenceNode) else [value]
-        for source in sources:
-            if not isinstance(source, yaml.MappingNode):
-                raise Malformed.at(value.start_mark, "<< needs a mapping or a list of mappings")
-            if source in self._entries:
-                yield from self._entries[source]
-                continue
-            for key, each in source.value:
-                yield from self._merge(each) if _type_of(key) == "merge" else [_Entry(key, each, is_inline=True)]
-
-    def flatten(self, node: yaml.Node, *, is_in_list: bool) -> None:
+    def flatten(self, node: Node, *, is_in_list: bool) -> None:
         """Check that the keys of a built node can become the names of properties."""
-        if isinstance(node, yaml.ScalarNode) or not node.value or (node, is_in_list) in self._flattened:
+        if not node.children or (node, is_in_list) in self._flattened:
             return
         self._flattened.add((node, is_in_list))
-        match _type_of(node):
+        match type_of(node):
             case "seq":
-                for item in node.value:
+                for item in _list_items(node):
                     self.flatten(item, is_in_list=True)
             case "map" | "omap":
                 for entry in self._entries[node]:
-                    _check_key(entry, is_in_list=is_in_list)
+                    self._check_key(entry, is_in_list=is_in_list)
                     self.flatten(entry.value, is_in_list=is_in_list)
 
+    def _read(self, node: Node) -> Hashable:
+        type = type_of(node)
+        if node.kind == "scalar" and type in _SCALAR_TYPES:
+            try:
+                return type, _SCALAR_TYPES[type](node)
+            except (ValueError, IndexError):
+                raise self._refuse(node, _OTHER_TYPE) from None
+        is_known = type in _SCALAR_TYPES or type in _COLLECTION_KINDS or type == "merge"
+        if node.kind == "list" and not node.children and (is_known or type.startswith("!")):
+            return ()  # Spring takes it for an empty text, and ignores its tag
+        if node.kind != _COLLECTION_KINDS.get(type):
+            raise self._refuse(node, _OTHER_TYPE if is_known else _UNKNOWN_TAG)
+        return self._read_collection(node, type)
 
-def _read_pairs(node: yaml.Node) -> list[_Entry]:
-    for item in node.value:
-        if not isinstance(item, yaml.MappingNode) or len(item.value) != 1:
-            raise Malformed.at(item.start_mark, "each item needs one key with its value")
-    return [_Entry(key, value, is_inline=True) for item in node.value for key, value in item.value]
+    def _read_collection(self, node: Node, type: str) -> Hashable:
+        if type == "seq":
+            return tuple(map(self.build, _list_items(node)))
+        entries = self._read_mapping(node) if node.kind == "mapping" else self._read_pairs(node)
+        self._entries[node] = entries
+        if type == "set":  # Spring never looks at its values
+            return type, frozenset(self.build(each.key) for each in entries)
+        return type, frozenset((self.build(each.key), self.build(each.value)) for each in entries)
 
+    def _read_mapping(self, node: Node) -> list[_Entry]:
+        own: dict[int, _Entry] = {}
+        merged: dict[tuple[int, bool], _Entry] = {}
+        has_values = type_of(node) == "map"
+        for key, value in _list_pairs(node):
+            if type_of(key) == "merge":
+                for entry in self._merge(value):
+                    merged.setdefault((self.build(entry.key), entry.is_inline), entry)
+                continue
+            number = self.build(key)
+            if number in own:
+                raise explain_repeated(self._text, key, own[number].key)
+            own[number] = _Entry(key, value)
+            if has_values:
+                self.build(value)  # before later merges refer to it
+        inherited = [each for (number, _), each in merged.items() if each.is_inline or number not in own]
+        return [*own.values(), *inherited]
 
-def _check_key(entry: _Entry, *, is_in_list: bool) -> None:
-    type, mark = _type_of(entry.key), entry.key.start_mark
-    if is_in_list and entry.is_inline:
-        raise Malformed.at(mark, "within a list, Spring Boot takes keys only from a plain mapping or an alias")
-    if is_in_list and (type != "str" or not isinstance(entry.key, yaml.ScalarNode)):
-        raise Malformed.at(mark, "within a list, Spring Boot needs keys that are texts: put the key in quotes")
-    if type == "null" and not entry.is_inline:
-        raise Malformed.at(mark, "the key is empty or null: put it in quotes")
+    def _merge(self, value: Node) -> Iterator[_Entry]:
+        for source in _list_items(value) if value.kind == "list" else [value]:
+            if source.kind != "mapping":
+                raise self._refuse(value, "<< needs a mapping or a list of mappings")
+            if source in self._entries:
+                yield from self._entries[source]
+                continue
+            for key, each in _list_pairs(source):
+                yield from self._merge(each) if type_of(key) == "merge" else [_Entry(key, each, is_inline=True)]
+
+    def _read_pairs(self, node: Node) -> list[_Entry]:
+        entries = []
+        for item in _list_items(node):
+            if len(item.pairs) != 1:
+                raise self._refuse(item, "each item needs one key with its value")
+            entries.append(_Entry(*_list_pairs(item)[0], is_inline=True))
+        return entries
+
+    def _check_key(self, entry: _Entry, *, is_in_list: bool) -> None:
+        key, type = entry.key, type_of(entry.key)
+        if is_in_list and entry.is_inline:
+            raise self._refuse(key, "within a list, Spring Boot takes keys only from a plain mapping or an alias")
+        if is_in_list and (type != "str" or key.kind != "scalar"):
+            raise self._refuse(key, "within a list, Spring Boot needs keys that are texts: put the key in quotes")
+        if type == "null" and not entry.is_inline:
+            raise self._refuse(key, "the key is empty or null: put it in quotes")
+
+    def _refuse(self, node: Node, problem: str) -> Malformed:
+        return Malformed.within(self._text, node.start, problem)

@@ -73,7 +73,7 @@ def read_variables(config: Config, allowed: Collection[str]) -> dict[str, str]:
     """Return the variables of a configuration. Raise ``ConfigRefused`` with a text that quotes no value."""
     text, format = config.text.removeprefix("\ufeff"), format_of(config.data_id, config.type)
     if format == "properties":
-        found, *others = parse_properties(re.split(r"\r\n|\r|\n", text))
+        found, *others = parse_properties(text)
         if others:
             raise ConfigRefused("it has several documents")
     elif format in ("env", "text"):

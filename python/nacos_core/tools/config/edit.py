@@ -211,7 +211,7 @@ class _Draft:
         import anyio
 
         from nacos_core.client.administration.folders.validation import find_syntax_error
-        from nacos_core.formats.masking.secret_values import REFERENCE
+        from nacos_core.formats.references import REFERENCE
 
         if not text.strip():
             raise ConfigRefused("the text is blank, which servers refuse")

@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
     from nacos_core.tools.shared.remote import Handler
 
-_SHOWN_CHARACTERS: Final = 200
 _STATES: Final = {"missing": "only in the source", "extra": "only in the target", "different": "differs"}
 
 
@@ -124,8 +123,15 @@ def promote(
 
 
 def _print_keys(out: Printer, keys: Sequence[KeyDifference]) -> None:
-    def show(value: str | None) -> str:
-        text = "(missing)" if value is None else " ".join(map(str.lstrip, value.splitlines())) or "(empty)"
-        return text if len(text) <= _SHOWN_CHARACTERS else f"{text[:_SHOWN_CHARACTERS]}..."
+    from nacos_core.formats.comparison.excerpts import shorten, shorten_pair  # masking takes long to import
 
-    out.table(("KEY", "SOURCE", "TARGET"), ((each.key, show(each.source), show(each.target)) for each in keys))
+    rows = []
+    for each in keys:
+        source, target = _in_one_line(each.source), _in_one_line(each.target)
+        shown = shorten_pair(source, target) if each.state == "different" else (shorten(source), shorten(target))
+        rows.append((each.key, *shown))
+    out.table(("KEY", "SOURCE", "TARGET"), rows)
+
+
+def _in_one_line(value: str | None) -> str:
+    return "(missing)" if value is None else " ".join(map(str.lstrip, value.splitlines())) or "(empty)"

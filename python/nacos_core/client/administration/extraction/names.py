@@ -7,9 +7,10 @@ from collections.abc import Container, Iterable
 from itertools import count
 from typing import Final, cast
 
-from nacos_core.formats.masking.leaves import Leaf, read_leaves
+from nacos_core.formats.masking.leaf import Leaf
+from nacos_core.formats.masking.leaves import read_leaves
 from nacos_core.formats.masking.secret_names import Path
-from nacos_core.formats.masking.secret_values import REFERENCE
+from nacos_core.formats.references import blank_references
 
 _WORDS_COUNT_MAX: Final = 3
 _NAME_CHARACTERS_MAX: Final = 100
@@ -43,7 +44,7 @@ class Settings:
     """The keys of a content."""
 
     def __init__(self, content: str, type: str) -> None:
-        self._text = REFERENCE.sub(lambda found: "1".ljust(len(found[0]), "_"), content)
+        self._text = blank_references(content)
         leaves = read_leaves(self._text, type, _Keys()) or []
         self._leaves = sorted((it for it in leaves if it.kind not in ("comment", "key")), key=lambda it: it.start)
         self._names = {_keys_of(it)[:-1]: it.value for it in self._leaves if _keys_of(it)[-1:] == ("name",)}

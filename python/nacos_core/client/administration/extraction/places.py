@@ -22,7 +22,8 @@ from nacos_core.formats.masking.hiding import MASK
 from nacos_core.formats.masking.known_texts import find_known
 from nacos_core.formats.masking.secret_names import Role, is_secret
 from nacos_core.formats.masking.secret_patterns import scan_text
-from nacos_core.formats.masking.secret_values import REFERENCE, UNREAD, read_secrets
+from nacos_core.formats.masking.secret_values import UNREAD, read_secrets
+from nacos_core.formats.references import REFERENCE
 
 PLACES_COUNT_MAX: Final = 1000
 """Secrets of one content. Each is tried by filling in the whole content."""
@@ -165,7 +166,8 @@ class Source:
         return template if is_same else None
 
     def _has_too_many(self, places: list[Place]) -> bool:
-        return len(places) + self._content.count(_OPENING) * (not self.config.values) > PLACES_COUNT_MAX
+        escaped_count = 0 if self.config.values else self._content.count(_OPENING)  # each becomes a reference too
+        return len(places) + escaped_count > PLACES_COUNT_MAX
 
     def _add_field(self, found: Place) -> list[Place]:
         """Add the password or the whole setting in a span of hiding. Return the other secrets in the rest of it."""
@@ -195,21 +197,31 @@ class Source:
             return self._locate(len(content) - len(content.lstrip()), len(content.rstrip()), content.strip())
         if leaf is not None and _is_block(leaf.value):
             return self._locate(leaf.start, leaf.end, leaf.value)
-        is_parsed = leaf is not None and leaf.kind != "quoted" and self._format not in (DEFAULT_TYPE, ENV_TYPE)
-        if leaf is not None and is_parsed and (leaf.start, leaf.end) == (found.start, found.end):
+        # Without a format, and in the quotes of a property, the end of a value is only a guess of masking.
+        has_certain_ends = self._format not in (DEFAULT_TYPE, ENV_TYPE) and leaf is not None and leaf.kind != "quoted"
+        if has_certain_ends and leaf is not None and (leaf.start, leaf.end) == (found.start, found.end):
             return found
-        start = found.start + len(lead[0] if (lead := _lead.match(content, found.start)) else "")
+        return self._find_part(found)
+
+    def _find_part(self, found: Place) -> Place | None:
+        """Return the field that has a secret within a longer text, by the syntax that surrounds it."""
+        lead = _lead.match(self._content, found.start)
+        start = lead.end() if lead else found.start
         site = self._read_site(start)
-        if self._format == ENV_TYPE and not site.before and _is_block(found.text):
+        begins_variable = self._format == ENV_TYPE and not site.before
+        if begins_variable and _is_block(found.text):
             return found
-        is_whole = self._format == ENV_TYPE and not site.before and Trait.LINE not in site.traits
-        if (field := ("", site.after) if is_whole else find_field(site)) is None:
+        field = ("", site.after) if begins_variable and Trait.LINE not in site.traits else find_field(site)
+        return None if field is None else self._locate_field(start, *field)
+
+    def _locate_field(self, at: int, head: str, tail: str) -> Place | None:
+        """Return the place of a field that has these texts before and behind a position."""
+        # ``_read_site`` sees only so far, and a field that comes near that limit may have been cut.
+        if not (self._content.endswith(head, 0, at) and 0 < len(tail.encode()) < _FIELD_BYTES_MAX // 2):
             return None
-        head, tail = field
-        if not (content.endswith(head, 0, start) and 0 < len(tail.encode()) < _FIELD_BYTES_MAX // 2):
-            return None
-        length = len(tail) if content.startswith(tail, start) and "\\" not in tail else self._measure(start, tail)
-        return self._locate(start - len(head), start + length, head + tail)
+        is_literal = self._content.startswith(tail, at) and "\\" not in tail
+        length = len(tail) if is_literal else self._measure(at, tail)
+        return self._locate(at - len(head), at + length, head + tail)
 
     def _insert_trial(self, at: int) -> str:
         """Return the template with a reference before a position."""

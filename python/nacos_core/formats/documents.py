@@ -1,0 +1,52 @@
+"""Reads JSON and TOML into Python values. Libraries do that faster than ``bracket_reader``, but report no places."""
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+
+from nacos_core.formats.parse_errors import Malformed, check_toml_keys, describe_place, explain_toml
+
+
+def decode_json(content: bytes, type: Any = Any) -> Any:
+    """Return the value of JSON. With the type ``msgspec.Raw``, check it without creating objects.
+
+    Raises:
+        Malformed: the content is no JSON.
+    """
+    try:
+        return msgspec.json.decode(content, type=type)
+    except msgspec.ValidationError:  # its text has the names that lead to the number
+        raise Malformed("a number is out of range") from None
+    except msgspec.DecodeError as error:  # its texts are constant, but count bytes
+        problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
+        raise Malformed(f"{problem}, at {describe_offset(content, int(offset))}" if offset else problem) from None
+
+
+def load_json(text: str, read_float: Callable[[str], object] = float) -> Any:
+    """Return the value of JSON, with numbers of any size. Raise ``Malformed``."""
+
+    def refuse(name: str) -> object:
+        raise Malformed(f"{name} is no number")
+
+    try:
+        return json.loads(text, parse_constant=refuse, parse_float=read_float)
+    except json.JSONDecodeError as error:
+        raise Malformed(str(error)) from None
+
+
+def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[str, Any]:
+    """Return the value of TOML. Raise ``Malformed``."""
+    import tomllib
+
+    check_toml_keys(text)
+    try:
+        return tomllib.loads(text, parse_float=read_float)
+    except ValueError as error:
+        raise explain_toml(error, text) from None
+
+
+def describe_offset(content: bytes, offset: int) -> str:
+    """Return the line and column of a byte."""
+    return describe_place(content[:offset].decode(errors="ignore"))

@@ -1,0 +1,207 @@
+"""Writes settings of one YAML or JSON into another one, in the layout of the target."""
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache
+from typing import Final, NamedTuple
+
+from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Part, Setting, Uncertain
+from nacos_core.formats.tree import Node
+
+_DEFAULT_STEP: Final = "  "
+_rest_of_line = re.compile(r"[ \t]*+(?P<comma>,?)[ \t]*+(?:(?:#|//)[^\r\n]*+)?(?=[\r\n])")
+_is_bare_key = re.compile(r"[^\W\d][\w.\[\]-]*+").fullmatch
+
+
+@dataclass(kw_only=True, eq=False)
+class TreePart(Part):
+    """A key of a mapping with its value."""
+
+    path: tuple[Node, ...]
+    """The keys that lead to it, and its own."""
+    section: Node
+    """The mapping in which it stands."""
+    section_name: str
+    outermost_key: Node
+    """Its own key, or that of the outermost section without other keys, which is removed with it."""
+
+    @property
+    def key(self) -> Node:
+        """Its own key."""
+        return self.path[-1]
+
+
+class _Place(NamedTuple):
+    """The innermost section that a new key finds in the target."""
+
+    depth: int
+    section: Node
+
+
+class _Layout(NamedTuple):
+    """How new keys are written."""
+
+    indent: str | None
+    """None if they continue a line."""
+    step: str
+    is_flow: bool
+
+    @property
+    def line_start(self) -> str:
+        return "" if self.indent is None else f"\n{self.indent}"
+
+    @property
+    def separator(self) -> str:
+        if not self.is_flow:
+            return ""
+        return ", " if self.indent is None else ","
+
+    def deepen(self) -> "_Layout":
+        return self if self.indent is None else self._replace(indent=self.indent + self.step)
+
+
+class TreeEditor:
+    """A new key goes to the end of its section, with the nesting that it has in the source."""
+
+    def __init__(self, target: Outline[TreePart], roots: list[Node], source: Outline[TreePart]) -> None:
+        self._target, self._roots, self._source = target, roots, source
+        self._index = cache(lambda section: {key.text: value for key, value in section.pairs})
+
+    def take(self, chosen: Sequence[Setting[TreePart]]) -> Iterator[Edit]:
+        """Yield the edits that give the target these settings of the source."""
+        added: dict[_Place, list[TreePart]] = {}
+        for new in chosen:
+            if old := self._target.settings.get(new.key):
+                yield from self._replace(old, new)
+                continue
+            for part in new.parts:
+                added.setdefault(self._find_place(new, part), []).append(part)
+        for place in sorted(added, key=lambda each: -each.depth):  # several sections may end in one line
+            add = self._add_in_brackets if place.section.is_flow else self._add_lines
+            yield from add(place, added[place])
+
+    # --- keys that the target has
+
+    def _replace(self, old: Setting[TreePart], new: Setting[TreePart]) -> Iterator[Edit]:
+        first, *others = old.parts
+        if len(new.parts) == 1 and new.parts[0].name == first.name:
+            yield self._replace_value(first, new.parts[0])
+        else:
+            yield self._replace_with_items(first, new)
+        for each in others:
+            yield self._remove(each, old.key)
+
+    def _replace_value(self, old: TreePart, new: TreePart) -> Edit:
+        indent = _find_indent(self._target, old.key)
+        if _is_beside_key(self._target, old) and _is_beside_key(self._source, new):
+            return Edit(old.start, old.end, self._move(new, new.start, indent))
+        return Edit(old.key.end, old.end, self._move(new, new.key.end, indent))
+
+    def _replace_with_items(self, old: TreePart, new: Setting[TreePart]) -> Edit:
+        """Replace a part of a list together with its key, because the source spells that list with other keys."""
+        if old.section_name == new.name:
+            raise Uncertain(f"{new.key}: in the target, its items stand among other keys")
+        indent, entries = _find_indent(self._target, old.key), []
+        for part in new.parts:
+            name = part.name.removeprefix(old.section_name).removeprefix(".")
+            is_bare = _is_bare_key(name) and not old.section.is_flow
+            key = name if is_bare else json.dumps(name, ensure_ascii=False)
+            entries.append(key + self._move(part, part.key.end, indent))
+        return Edit(old.key_start, old.end, (", " if old.section.is_flow else f"\n{indent}").join(entries))
+
+    def _remove(self, part: TreePart, name: str) -> Edit:
+        """Remove a further part of a list."""
+        if not part.section.is_flow:
+            if self._target.text[part.end : self._target.find_line_end(part.end)].strip():
+                raise Uncertain(f"{name}: one of its items in the target has a comment, which would be lost")
+            return self._target.remove_lines(part.outermost_key.start, part.end)
+        siblings = part.section.children
+        number = siblings.index(part.key)
+        if number:  # with the comma before it
+            return Edit(siblings[number - 1].end, part.end, "")
+        return Edit(part.key_start, siblings[2].start if siblings[2:] else part.end, "")
+
+    # --- new keys
+
+    def _find_place(self, new: Setting[TreePart], part: TreePart) -> _Place:
+        """Return the deepest of the places in the documents with the profiles of a setting."""
+        roots = (root for root, scope in zip(self._roots, self._target.scopes, strict=True) if scope == new.scope)
+        return max((self._descend(root, new.key, part.path) for root in roots), key=lambda each: each.depth)
+
+    def _descend(self, root: Node, name: str, path: tuple[Node, ...]) -> _Place:
+        section = root
+        for depth, key in enumerate(path):
+            value = self._index(section).get(key.text)
+            if value is None:
+                return _Place(depth, section)
+            is_section = not value.is_alias and (value.kind == "mapping" or value.is_omitted)
+            if not is_section and key is not path[-1]:
+                raise Uncertain(f"{name}: in the target, {key.text} is a value or an alias, and no section")
+            section = value
+        raise Uncertain(f"{name}: the target has a section with this name")
+
+    def _add_lines(self, place: _Place, parts: list[TreePart]) -> Iterator[Edit]:
+        section, step = place.section, self._find_step()
+        if section.children:
+            indent = _find_indent(self._target, section.children[0])
+        else:
+            indent = _find_indent(self._target, section) + step
+        at = self._target.find_line_end(section.end)
+        yield Edit(at, at, self._write(parts, place.depth, _Layout(indent, step, is_flow=False)))
+
+    def _add_in_brackets(self, place: _Place, parts: list[TreePart]) -> Iterator[Edit]:
+        siblings = place.section.children
+        at = siblings[-1].end if siblings else place.section.start + 1
+        rest = _rest_of_line.match(self._target.text, at) if siblings else None
+        if rest is None:  # the closing bracket is in the same line
+            text = self._write(parts, place.depth, _Layout(None, "", is_flow=True))
+            yield Edit(at, at, f", {text}" if siblings else text)
+            return
+        layout = _Layout(_find_indent(self._target, siblings[-2]), self._find_step(), is_flow=True)
+        # The comma goes before a comment in that line, and the new keys go behind it.
+        yield Edit(at, at, "" if rest["comma"] else ",")
+        yield Edit(rest.end(), rest.end(), self._write(parts, place.depth, layout) + rest["comma"])
+
+    def _find_step(self) -> str:
+        """Return the indentation of one level in the target."""
+        for key, value in self._roots[0].pairs:
+            if step := _find_indent(self._target, key):
+                return step
+            if value.pairs and (step := _find_indent(self._target, value.children[0])):
+                return step
+        return _DEFAULT_STEP
+
+    # --- texts of the source
+
+    def _write(self, parts: list[TreePart], depth: int, layout: _Layout) -> str:
+        """Return parts of the source with their sections, from a depth on."""
+        by_key: dict[str, list[TreePart]] = {}
+        for each in parts:
+            by_key.setdefault(each.path[depth].text, []).append(each)
+        entries = (layout.line_start + self._write_entry(group, depth, layout) for group in by_key.values())
+        return layout.separator.join(entries)
+
+    def _write_entry(self, parts: list[TreePart], depth: int, layout: _Layout) -> str:
+        key = parts[0].path[depth]
+        if any(len(each.path) == depth + 1 for each in parts):
+            return self._move(parts[0], key.start, layout.indent or "")
+        name, inner = self._source.text[key.start : key.end], self._write(parts, depth + 1, layout.deepen())
+        return f"{name}: {{{inner}{layout.line_start}}}" if layout.is_flow else f"{name}:{inner}"
+
+    def _move(self, part: TreePart, start: int, indent: str) -> str:
+        """Return the source from ``start`` to the end of a value, for a key with another indentation."""
+        first, *lines = LINE_END.split(self._source.text[start : part.end])
+        own = _find_indent(self._source, part.key) if lines else ""
+        return "\n".join([first, *(indent + each.removeprefix(own) if each else "" for each in lines)])
+
+
+def _find_indent(outline: Outline[TreePart], node: Node) -> str:
+    """Return the white space at the beginning of the line of a node."""
+    line = outline.text[outline.find_line_start(node.start) : node.start]
+    return line[: len(line) - len(line.lstrip(" \t"))]
+
+
+def _is_beside_key(outline: Outline[TreePart], part: TreePart) -> bool:
+    return part.start < part.end and not LINE_END.search(outline.text, part.key.end, part.start)
