@@ -5,7 +5,6 @@ import random
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 
 import anyio
@@ -75,8 +74,7 @@ class _MemberHealthResponse(GrpcResponse):
     is_current: bool = True
 
 
-@dataclass(frozen=True, slots=True)
-class Connected:
+class Connected(msgspec.Struct, frozen=True):
     """A connection and its server."""
 
     connection: Connection

@@ -3,8 +3,9 @@
 import os
 import ssl
 from collections.abc import Iterable
-from dataclasses import dataclass
 from pathlib import Path
+
+import msgspec
 
 from nacos_core.client.servers import ServerAddress
 from nacos_core.common.text_files import NotText, decode_pem
@@ -12,8 +13,7 @@ from nacos_core.errors import SettingsError
 from nacos_core.system.authorities import trusting
 
 
-@dataclass(frozen=True, slots=True)
-class Tls:
+class Tls(msgspec.Struct, frozen=True):
     """One TLS context per protocol, because only gRPC uses HTTP/2, which ALPN selects (RFC 9113 section 3.2)."""
 
     http: ssl.SSLContext

@@ -11,7 +11,7 @@ from support.patience import PATIENCE_S
 
 HEAVY = {"trio", "rich", "pygments", "httpx", "httpcore", "http.client", "yaml", "jinja2", "dotenv", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "seeds", "tools.changes.command")}
-HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation"}
+HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.tools.config.edit"}
 
 
 @pytest.mark.parametrize(

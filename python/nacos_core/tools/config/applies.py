@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import nacos_core
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.errors import ConfigRefused
+from nacos_core.tools.changes.command import confirm_undo
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, option
@@ -60,8 +61,6 @@ def undo(
         raise ConfigRefused(f"apply {apply} also changed {others[0]}, and is only taken back as a whole")
     if should_ask(out, yes):
         try:
-            from nacos_core.tools.changes.command import confirm_undo  # other commands of config do without it
-
             confirm_undo(out, client, f"apply-{found.summary.id}", terms)
         except nacos_core.NotSupported:  # 0.2.0 has applies, but no changes
             out.note(f"apply {apply} has changed:", *_list_names(found))

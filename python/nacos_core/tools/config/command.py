@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final
 import nacos_core
 from nacos_core.client.administration.notes import format_time
 from nacos_core.tools.changes.following import report_write, settle
-from nacos_core.tools.config import applies, archives, delivery, edit, folders, gray, promotion
 from nacos_core.tools.config.content import (
     content_options,
     data_id_argument,
@@ -238,13 +237,13 @@ def compare(out: Printer, client: BlockingClient, data_id: str, group: str, old:
         out.content({"diff": text}, text)
 
 
-main.add_command(edit.edit)
-main.add_command(promotion.compare)
-main.add_command(promotion.promote)
-for _each in (delivery.show, gray.main, archives.export, archives.load, folders.plan, folders.apply):
-    main.add_command(_each)
-main.add_command(applies.list_applies)
-main.add_command(applies.undo)
+main.add_from("nacos_core.tools.config.edit", edit="edit")
+main.add_from("nacos_core.tools.config.promotion", compare="compare", promote="promote")
+main.add_from("nacos_core.tools.config.delivery", delivery="show")
+main.add_from("nacos_core.tools.config.gray", gray="main")
+main.add_from("nacos_core.tools.config.archives", **{"export": "export", "import": "load"})
+main.add_from("nacos_core.tools.config.folders", plan="plan", apply="apply")
+main.add_from("nacos_core.tools.config.applies", applies="list_applies", undo="undo")
 
 
 def _find_changes(client: BlockingClient, data_id: str, group: str, count: int) -> dict[str, str]:

@@ -5,8 +5,10 @@ A command is a function that takes a ``Printer`` and its options. It returns its
 
 import re
 import sys
+from collections import UserDict
 from collections.abc import Callable, Sequence
 from functools import partial
+from importlib import import_module
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -15,6 +17,7 @@ import click
 from nacos_core.common.suggestions import guess_of
 from nacos_core.tools.examples import find_examples
 from nacos_core.tools.shared.spellings import put_command_first
+from nacos_core.tools.shared.words import Words
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -22,7 +25,6 @@ if TYPE_CHECKING:
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 _CONTEXT: Final[dict[str, Any]] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
-_NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
 _QUOTED: Final = re.compile(r""":? ['"].*['"]""", re.DOTALL)
 
 
@@ -132,56 +134,10 @@ class Command(_Program):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments."""
-        return super().parse_args(ctx, args if ctx.resilient_parsing else self._sort_words(ctx, args))
-
-    def _sort_words(self, context: click.Context, words: list[str]) -> list[str]:
-        """Separate options from arguments by the released rules, which differ from those of click.
-
-        ``-1`` and ``- a`` are arguments. An option is never a value: ``-m $UNSET --dry-run`` must not write.
-        """
-        known = {
-            name: each
-            for each in self.get_params(context)
-            if isinstance(each, click.Option)
-            for name in (*each.opts, *each.secondary_opts)
-        }
-        rest, options, arguments = list(words), list[str](), list[str]()
-        while rest and (word := rest.pop(0)) != "--":
-            if not _is_option(word, known):
-                arguments.append(word)
-                if self._takes_program:
-                    break
-                continue
-            if word.startswith("-n") and (meant := f"-{word.partition('=')[0]}") in known:
-                context.fail(f"unknown option {meant[1:]}; did you mean {meant}?")
-            name, value = _split(word)
-            found = known[name := self._complete_name(context, name, list(known))]
-            if found.is_flag and value is not None:
-                if name.startswith("--"):
-                    context.fail(f"{name} takes no value")
-                rest.insert(0, f"-{value}")  # as in -ym
-            elif not found.is_flag and value is None:
-                value = rest.pop(0) if rest and not _is_option(rest[0], known) else getattr(found, "alone", None)
-                if value is None:
-                    context.fail(f"{name} needs a value")
-            options += [name] if found.is_flag or value is None else [name, value]
-        counts = [each.nargs for each in self.params if isinstance(each, click.Argument)]
-        if -1 not in counts and (surplus := [*arguments, *rest][len(counts) :]):
-            context.fail(f"too many arguments: {len(surplus) if self.has_secrets else ' '.join(surplus)}")
-        return [*options, "--", *arguments, *rest]
-
-    def _complete_name(self, context: click.Context, name: str, known: list[str]) -> str:
-        found = [name] if name in known else [each for each in known if self._abbreviates and each.startswith(name)]
-        # Scripts are older than these options, and may have `--con` for `--content`.
-        found = [each for each in found if each not in ("--context", "--stop-signal")] or found
-        if len(found) == 1:
-            return found[0]
-        if self.has_secrets and not name.startswith("--"):
-            context.fail("too many arguments: put -- before one that begins with -")
-        context.fail(
-            f"{name} could be {' or '.join(found)}" if found else f"unknown option {name}{guess_of(name, known)}"
-        )
-        return None
+        if not ctx.resilient_parsing:
+            words = Words(ctx, self.get_params(ctx), has_secrets=self.has_secrets, abbreviates=self._abbreviates)
+            args = words.sort(args, takes_program=self._takes_program)
+        return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> int:
         """Run the function, and print its error."""
@@ -209,18 +165,15 @@ class Command(_Program):
                 formatter.write_dl([row for _, row in own])
 
 
-def _split(word: str) -> tuple[str, str | None]:
-    """Return the name of an option, and the value in the same word."""
-    name, equals, value = word.partition("=")
-    if word.startswith("--") or len(name) == 2:
-        return name, value if equals else None
-    return word[:2], word[2:]
+class _Commands(UserDict[str, Any]):
+    """The commands of a group by name. A text ``MODULE:NAME`` stands for one that is imported when it is used."""
 
-
-def _is_option(word: str, known: dict[str, click.Option]) -> bool:
-    if word == "-" or not word.startswith("-") or _NUMBER.fullmatch(word):
-        return False
-    return " " not in word or any(each.startswith(_split(word)[0]) for each in known.keys() - {"-n"})
+    def __getitem__(self, name: str) -> Any:
+        found = self.data[name]
+        if not isinstance(found, str):
+            return found
+        module, _, attribute = found.partition(":")
+        return getattr(import_module(module), attribute)
 
 
 class Group(_Program, click.Group):
@@ -235,6 +188,11 @@ class Group(_Program, click.Group):
     def __init__(self, name: str, help: str, *, default: str = "", epilog: str = "") -> None:
         super().__init__(name, help=help, short_help=help, epilog=epilog)
         self._default = default
+        self.commands = self._commands = _Commands()
+
+    def add_from(self, module: str, **attributes: str) -> None:
+        """Add commands by their names, and import their module only for one of them."""
+        self._commands.update({name: f"{module}:{attribute}" for name, attribute in attributes.items()})
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         """Return the commands in the order of their definition."""
