@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from contextlib import aclosing, asynccontextmanager
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import anyio
 from anyio.abc import TaskGroup
@@ -136,30 +136,25 @@ async def open_client(
         raise SettingsError("user name and password must be given together")
     if request_timeout_seconds <= 0:
         raise SettingsError(f"request_timeout_seconds must be positive, got {request_timeout_seconds:g}")
-    named = (
-        environment.read("SERVER") if servers is None else servers if isinstance(servers, str) else ",".join(servers)
-    )
+    named = _name_servers(servers)
     saved = _load_context(context, named, is_inherited=servers is None)
-    if isinstance(context, str) and namespace is None:
-        contexts.check_namespace(saved)
-    servers = saved.server if named is None else named
-    addresses = parse_servers(servers, grpc_port_offset)
-    if any(each.is_secure for each in addresses):
-        ca_file = ca_file or environment.read("CA_FILE") or saved.ca_file
-        if cert_file is None and key_file is None:
-            cert_file, key_file = environment.read("CERT_FILE"), environment.read("KEY_FILE")
-        if cert_file is None and key_file is None:
-            cert_file, key_file = saved.cert_file, saved.key_file
-    tls = tls_for(addresses, ca_file, cert_file, key_file, option_names=("ca_file", "cert_file"))
+    if namespace is None:
+        if isinstance(context, str):
+            contexts.check_namespace(saved)
+        namespace = environment.read("NAMESPACE") or saved.namespace
+    addresses = parse_servers(saved.server if named is None else named, grpc_port_offset)
+    files = _TlsFiles(ca_file, cert_file, key_file)
+    if any(each.is_secure for each in addresses):  # without TLS, a file of the environment would be an error
+        files = files.complete(saved)
+    tls = tls_for(addresses, *files, option_names=("ca_file", "cert_file"))
     login: Login | None = SavedLogin(saved) if saved.token else None
     if username is not None and password is not None:
-        login = Login(
-            username, password, tls, timeout_seconds=max(limits.CLIENT_CONNECT_SECONDS, request_timeout_seconds / 2)
-        )
+        seconds = max(limits.CLIENT_CONNECT_SECONDS, request_timeout_seconds / 2)
+        login = Login(username, password, tls, timeout_seconds=seconds)
     async with run_client(
         Session,
         addresses,
-        namespace=namespace_of((environment.read("NAMESPACE") or saved.namespace) if namespace is None else namespace),
+        namespace=namespace_of(namespace),
         login=login,
         tls=tls,
         cache=environment.read("CACHE") if cache is None else cache,
@@ -222,6 +217,31 @@ async def run_client(
                 await naming._deregister_all()
             finally:
                 connected.cancel()
+
+
+def _name_servers(servers: str | Iterable[str] | None) -> str | None:
+    """Return the servers of the argument or the environment, separated by commas; None if neither names any."""
+    if servers is None:
+        return environment.read("SERVER")
+    return servers if isinstance(servers, str) else ",".join(servers)
+
+
+class _TlsFiles(NamedTuple):
+    """The files for TLS."""
+
+    ca_file: str | os.PathLike[str] | None
+    cert_file: str | os.PathLike[str] | None
+    key_file: str | os.PathLike[str] | None
+
+    def complete(self, saved: contexts.Context) -> "_TlsFiles":
+        """Add the files of the environment, or else of the context. A certificate and its key come from one place."""
+        ca_file = self.ca_file or environment.read("CA_FILE") or saved.ca_file
+        if self.cert_file is not None or self.key_file is not None:
+            return self._replace(ca_file=ca_file)
+        cert_file, key_file = environment.read("CERT_FILE"), environment.read("KEY_FILE")
+        if cert_file is None and key_file is None:
+            cert_file, key_file = saved.cert_file, saved.key_file
+        return _TlsFiles(ca_file, cert_file, key_file)
 
 
 def _load_context(wanted: str | bool, servers: str | None, *, is_inherited: bool) -> contexts.Context:

@@ -9,7 +9,7 @@ have a ``content``, for configurations whose name or content does not fit a file
 import logging
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -327,30 +327,39 @@ def _scan(root: Path) -> _Scan:
 
 def _scan_namespace(folder: Path, namespace: str, found: _Scan, *, is_root: bool = False) -> None:
     """Scan the folder of a namespace; without a namespace, one below ``common``."""
-    kinds = (_SERVICES, _VALUES) if namespace else (_MEMBERS,)
+    kinds = (_SERVICES, _VALUES) if namespace else (_MEMBERS,)  # each has several names, of which one may be used
     scanners = {_NAMESPACES: _scan_created, _COMMON: _scan_common} if is_root else {}
-    known = ", ".join([f"{_CONFIGS}/", *(each[0] for each in kinds), *(f"{each}/" for each in scanners)])
     taken: dict[tuple[str, ...], Path] = {}
     for path, is_folder in _entries(folder, found):
-        kind = next((each for each in kinds if path.name in each), None)
-        if path.name == _CONFIGS and is_folder:
+        kind = next((names for names in kinds if path.name in names), None)
+        if is_folder and path.name == _CONFIGS:
             _scan_configs(path, namespace, found)
-        elif kind is not None and not is_folder:
-            if (other := taken.setdefault(kind, path)) != path:
-                found.mistakes.append(f"{path} is not used, because there is {other} as well: keep one of them")
-            else:
-                _add(path, namespace, folder / _CONFIGS, "", found)
-        elif path.name in scanners and is_folder:
-            for inner, is_inner_folder in _entries(path, found):
-                if is_inner_folder:
-                    scanners[path.name](inner, found)
-                elif not _is_readme(inner.name):
-                    each = "namespace" if path.name == _NAMESPACES else "set of namespaces"
-                    found.mistakes.append(f"{inner} is not a folder, but {path} contains one folder for each {each}")
+        elif is_folder and path.name in scanners:
+            _scan_each(path, scanners[path.name], found)
+        elif is_folder or kind is None:
+            if not _is_readme(path.name):
+                found.mistakes.append(_explain_unused(path, namespace, kinds, scanners))
+        elif kind in taken:
+            found.mistakes.append(f"{path} is not used, because there is {taken[kind]} as well: keep one of them")
+        else:
+            taken[kind] = path
+            _add(path, namespace, folder / _CONFIGS, "", found)
+
+
+def _explain_unused(path: Path, namespace: str, kinds: Iterable[tuple[str, ...]], folders: Iterable[str]) -> str:
+    """Return the mistake of an unknown entry, with the entries that its folder may have."""
+    known = [f"{_CONFIGS}/", *(names[0] for names in kinds), *(f"{name}/" for name in folders)]
+    return f"{path} is not used: {'a seed' if namespace else 'a common'} folder contains {', '.join(known)}"
+
+
+def _scan_each(parent: Path, scan: Callable[[Path, _Scan], None], found: _Scan) -> None:
+    """Scan the folders in ``namespaces`` or in ``common``."""
+    for path, is_folder in _entries(parent, found):
+        if is_folder:
+            scan(path, found)
         elif not _is_readme(path.name):
-            found.mistakes.append(
-                f"{path} is not used: {'a seed' if namespace else 'a common'} folder contains {known}"
-            )
+            subject = "namespace" if parent.name == _NAMESPACES else "set of namespaces"
+            found.mistakes.append(f"{path} is not a folder, but {parent} contains one folder for each {subject}")
 
 
 def _scan_common(folder: Path, found: _Scan) -> None:

@@ -244,39 +244,15 @@ async def _open_source(args: _Options, stack: AsyncExitStack, report: Report) ->
     if args.database and "://" in args.source:
         raise SettingsError("--database is for dumps: an address names its database itself")
     if args.source.startswith(_SERVERS):
-        from nacos_core.client.any_server.configs import list_tenant
-        from nacos_core.client.any_server.server import open_server
-        from nacos_core.migration.source import RunningServer
-
-        admin = await stack.enter_async_context(_source_admin(args))
-        try:
-            source = RunningServer(await open_server(admin))
-            source.server.tenants.preferred = args.prefer_tenant or ""
-            # Check the login with a list of configurations: Nacos 1 and 2 list their namespaces without one.
-            async for _ in list_tenant(source.server, DEFAULT_NAMESPACE):
-                break
-        except AccessDenied as error:
-            advice = "log in with" if args.source_password is None else "check"
-            remedy = f"{advice} --source-username and {_PASSWORD}"
-            raise SettingsError(f"{admin.servers[0].url}: {error} ({remedy})") from None
-        return source
-    from nacos_core.migration import export_archive, files
+        return await _open_running(args, stack)
+    from nacos_core.migration import files
     from nacos_core.migration.database import HISTORY_TABLE, TABLES, Database
     from nacos_core.migration.live_database import read_database
     from nacos_core.migration.sql_text import read_rows
 
     is_file = "://" not in args.source
     if is_file and files.is_export(Path(args.source)):
-        if args.namespace[1:]:
-            raise SettingsError("an export archive has the configurations of one namespace: give --namespace once")
-        if not args.namespace:
-            report.note(
-                f"an archive does not name its namespace: it is {DEFAULT_NAMESPACE}, unless --namespace names one"
-            )
-        unpacked = export_archive.unpack(Path(args.source))
-        database = stack.enter_context(Database("an export archive", export_archive.absent_attributes(unpacked)))
-        await database.load(export_archive.read_archive(unpacked, (args.namespace or [DEFAULT_NAMESPACE])[0]))
-        return database
+        return await _open_archive(args, stack, report)
     database = stack.enter_context(Database())
     tables = {name: columns for name, columns in TABLES.items() if args.history or name != HISTORY_TABLE}
     rows = (
@@ -285,6 +261,39 @@ async def _open_source(args: _Options, stack: AsyncExitStack, report: Report) ->
         else read_database(args.source, args.source_username, args.source_password, tables, args.source_ca_file)
     )
     await database.load(rows, args.prefer_tenant or "")
+    return database
+
+
+async def _open_running(args: _Options, stack: AsyncExitStack) -> Source:
+    from nacos_core.client.any_server.configs import list_tenant
+    from nacos_core.client.any_server.server import open_server
+    from nacos_core.migration.source import RunningServer
+
+    admin = await stack.enter_async_context(_source_admin(args))
+    try:
+        source = RunningServer(await open_server(admin))
+        source.server.tenants.preferred = args.prefer_tenant or ""
+        # Check the login with a list of configurations: Nacos 1 and 2 list their namespaces without one.
+        async for _ in list_tenant(source.server, DEFAULT_NAMESPACE):
+            break
+    except AccessDenied as error:
+        advice = "log in with" if args.source_password is None else "check"
+        remedy = f"{advice} --source-username and {_PASSWORD}"
+        raise SettingsError(f"{admin.servers[0].url}: {error} ({remedy})") from None
+    return source
+
+
+async def _open_archive(args: _Options, stack: AsyncExitStack, report: Report) -> Source:
+    from nacos_core.migration import export_archive
+    from nacos_core.migration.database import Database
+
+    if len(args.namespace) > 1:
+        raise SettingsError("an export archive has the configurations of one namespace: give --namespace once")
+    if not args.namespace:
+        report.note(f"an archive does not name its namespace: it is {DEFAULT_NAMESPACE}, unless --namespace names one")
+    unpacked = export_archive.unpack(Path(args.source))
+    database = stack.enter_context(Database("an export archive", export_archive.absent_attributes(unpacked)))
+    await database.load(export_archive.read_archive(unpacked, (args.namespace or [DEFAULT_NAMESPACE])[0]))
     return database
 
 

@@ -121,7 +121,7 @@ class AiRegistry:
         warnings += list_warnings(kind, selection.files)
         if (found := await self._find(kind, name)) and found.scope == "PRIVATE" and found.owner:
             namespace = self._remote.namespace
-            subject = shlex.join([kind, name, *(["--namespace", namespace] * (namespace != "public"))])
+            subject = shlex.join([kind, name] if namespace == "public" else [kind, name, "--namespace", namespace])
             warnings.append(
                 f"it is private, so only {found.owner}, administrators and users with a grant see it:"
                 f" share it with `nacos-core ai set {subject} --scope public` "

@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Sequence
-from typing import Final, Unpack
+from typing import Final, NamedTuple, Unpack
 
 from nacos_core.client.administration import effects
 from nacos_core.client.administration.notes import describe_formal_change, respell
@@ -14,13 +14,54 @@ from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.domain.config.gray_terms import parse_terms
+from nacos_core.domain.config import gray_terms
 from nacos_core.domain.config.rules import known_type
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.results.config import ChangedRelease, GrayVersion
 
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
 _VERSIONS: Final = "/nacos/v3/console/cs/config/gray/versions"
+
+
+class _Selection(NamedTuple):
+    """The arguments of ``start`` that select the clients."""
+
+    percent: float | str | None
+    labels: str | None
+    ips: Sequence[str] | None
+    tag: str | None
+    name: str | None
+    priority: int | str | None
+
+    @property
+    def is_fixed(self) -> bool:
+        """Whether it is a release of Nacos, whose name and priority follow from its kind."""
+        return bool(self.ips or self.tag)
+
+    def check(self) -> None:
+        """Raise ``SettingsError`` for arguments that exclude each other."""
+        rules = [each for each in (self.percent, self.labels, self.ips, self.tag) if each is not None]
+        if len(rules) > 1:
+            raise SettingsError("give only one of percent, labels, ips and tag")
+        if self.is_fixed and (self.name or self.priority):
+            raise SettingsError(respell("releases by --ips or --tag have a fixed name and priority"))
+
+    def parse(self) -> tuple[dict[str, str], gray_terms.Terms]:
+        """Return the parameters, and what the server will make of them. Raise ``SettingsError`` for invalid ones."""
+        given = encode(betaIps=self.ips, tag=self.tag, grayLabels=self.labels, grayPercent=self.percent)
+        given |= encode(grayName=self.name, grayPriority=self.priority)
+        form = {field: text for field, text in given.items() if text}
+        try:
+            rule = gray_terms.parse_terms(form.get("betaIps"), self.tag, form.get)
+        except InvalidParameter as error:
+            raise SettingsError(str(error)) from None
+        if rule is None:  # all clients would get the content
+            raise SettingsError(respell("the rule is empty: give --percent, --labels, --ips or --tag a value"))
+        return form, rule
+
+    def keeps_priority(self, old: GrayVersion, rule: gray_terms.Terms) -> bool:
+        """Return whether a release keeps its priority with a new rule. Each kind of rule has another default."""
+        return self.priority is None and not self.is_fixed and old.release.kind == rule.kind
 
 
 class GrayReleases:
@@ -61,38 +102,29 @@ class GrayReleases:
             type, encrypted_data_key, values: as in ``config.publish``.
         """
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
-        if sum(each is not None for each in (percent, labels, ips, tag)) > 1:
-            raise SettingsError("give only one of percent, labels, ips and tag")
-        if (ips or tag) and (name or priority):
-            raise SettingsError(respell("releases by --ips or --tag have a fixed name and priority"))
+        selection = _Selection(percent, labels, ips, tag, name, priority)
+        selection.check()
         if content is None and (type or encrypted_data_key or values is not None):
             raise SettingsError(
                 respell("--same-content cannot be combined with a content, its type, its key or --values")
             )
-        given = encode(
-            betaIps=ips, tag=tag, grayLabels=labels, grayPercent=percent, grayName=name, grayPriority=priority
-        )
-        form = {field: text for field, text in given.items() if text}
-        try:
-            rule = parse_terms(form.get("betaIps"), tag, form.get)
-        except InvalidParameter as error:
-            raise SettingsError(str(error)) from None
-        if rule is None:  # all clients would get the content
-            raise SettingsError(respell("the rule is empty: give --percent, --labels, --ips or --tag a value"))
+        form, rule = selection.parse()
 
         releases = await _load(remote, key)
         if values:
             await require_values(remote.admin)
-        type = known_type(type) if type else ""
         if content is None:
             old = _choose(releases, key, rule.name)
-            content, type, encrypted_data_key = old.version.content, old.version.type, old.version.encrypted_data_key
-            values, form["casMd5"] = bool(old.version.attributes.get("values")), old.version.md5
-            if priority is None and old.release.kind == rule.kind and not (ips or tag):
+            content, values = old.version.content, bool(old.version.attributes.get("values"))
+            type, encrypted_data_key = old.version.type, old.version.encrypted_data_key
+            form["casMd5"] = old.version.md5  # the content must still be the one that was read
+            if selection.keeps_priority(old, rule):
                 form["grayPriority"] = str(old.release.priority)
+        else:
+            type = known_type(type) if type else ""
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
         await _write(remote, "POST", "", key, **form)
-        if values is None and not remote.receipts:
+        if values is None and not remote.receipts:  # a receipt would have this warning
             await effects.warn_if_unfilled(remote, key, content, rule.name)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         is_new = all(each.release.gray_name != rule.name for each in releases)

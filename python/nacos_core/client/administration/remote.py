@@ -241,15 +241,11 @@ def name_override(terms: Terms) -> Terms:
 
 
 def _read_review(terms: Terms) -> dict[str, str]:
-    at, review, override, message = (
-        terms.get("at"),
-        terms.get("review"),
-        terms.get("override"),
-        terms.get("message", ""),
-    )
-    request = terms.get("request")
+    """Return the parameters of the override, the review or the time of a write; none for a direct one."""
+    at, request = terms.get("at"), terms.get("request")
     numbers = encode(reviewAt=None if at is None else to_ms(at), reviewId=None if request is None else id_of(request))
-    is_reviewed = review not in (None, False) or "reviewId" in numbers
+    is_reviewed = terms.get("review") not in (None, False) or request is not None
+    override = terms.get("override")
     if override is not None:
         if is_reviewed or numbers or terms.get("draft"):
             raise SettingsError(
@@ -257,10 +253,17 @@ def _read_review(terms: Terms) -> dict[str, str]:
             )
         return {"review": "override", "changeMessage": override}
     if is_reviewed:
-        text = message if review is True else review or ""
-        if review is True and not text and request is None:  # a new request needs a message
-            text = "no reason was given"
-        return {"review": "draft" if terms.get("draft") else "open", "changeMessage": text, **numbers}
+        return {"review": "draft" if terms.get("draft") else "open", "changeMessage": _word_request(terms), **numbers}
     if terms.get("draft"):
         raise SettingsError(respell("--draft belongs to --review MESSAGE"))
-    return {"review": "scheduled", "changeMessage": message or "scheduled", **numbers} if numbers else {}
+    return {"review": "scheduled", "changeMessage": terms.get("message") or "scheduled", **numbers} if numbers else {}
+
+
+def _word_request(terms: Terms) -> str:
+    """Return the message of a request for review. ``review=True`` takes that of the change."""
+    review, message = terms.get("review"), terms.get("message", "")
+    if review is not True:
+        return review or ""
+    if not message and terms.get("request") is None:  # a new request needs a message
+        return "no reason was given"
+    return message

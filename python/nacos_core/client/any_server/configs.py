@@ -201,21 +201,9 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
     refused: dict[Key, str] = {}
     single = [each for each in configs if not _is_for_archive(server, each)]
     for batch in _batches(each for each in configs if _is_for_archive(server, each)):
-        try:
-            result = await server.configs_of(namespace).import_(pack(batch), policy="SKIP")
-        except AccessDenied:
-            raise
-        except ServerRefused:  # one invalid configuration can be enough: find out which
-            single += batch
-            continue
-        failed = {_key(each): str(each.get("message") or "") for each in result.get("failData") or []}
-        refused |= {key: why or "the server refuses it" for key, why in failed.items()}
-        skipped = {_key(each) for each in result.get("skipData") or []}
-        for config in (each for each in batch if each.key in skipped):
-            if server.is_own or await get_config(server, namespace, config.key) is not None:
-                refused[config.key] = "it was created in the meantime"
-            else:  # Nacos also skips one that its database refuses, and tells the reason only for a publication
-                single.append(config)
+        reasons, retried = await _import_batch(server, namespace, batch)
+        refused |= reasons
+        single += retried
 
     async def create(config: Config) -> None:
         try:
@@ -229,7 +217,29 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
     return refused
 
 
+async def _import_batch(server: Server, namespace: str, batch: list[Config]) -> tuple[dict[Key, str], list[Config]]:
+    """Import one archive. Return the reasons for refused configurations, and those to publish one by one."""
+    try:
+        result = await server.configs_of(namespace).import_(pack(batch), policy="SKIP")
+    except AccessDenied:
+        raise
+    except ServerRefused:  # one invalid configuration can be enough: find out which
+        return {}, batch
+    reasons = {_key(each): str(each.get("message") or "the server refuses it") for each in result.get("failData") or []}
+    skipped = {_key(each) for each in result.get("skipData") or []}
+    retried = []
+    for config in batch:
+        if config.key not in skipped:
+            continue
+        if server.is_own or await get_config(server, namespace, config.key) is not None:
+            reasons[config.key] = "it was created in the meantime"
+        else:  # Nacos also skips one that its database refuses, and tells the reason only for a publication
+            retried.append(config)
+    return reasons, retried
+
+
 def _is_for_archive(server: Server, config: Config) -> bool:
+    """Return whether the import of this server would store a configuration as it is."""
     if "/" in config.group + config.data_id or config.content.startswith("\ufeff"):
         return False
     has_more = config.encrypted_data_key or any(
@@ -287,16 +297,7 @@ async def publish(
         current = await get_config(server, namespace, config.key)
         if current is not None and _md5(current.content) != expected:
             raise Changed(_CHANGED)
-    form = {
-        "content": config.content,
-        "type": config.type or DEFAULT_TYPE,
-        **{
-            each.name if server.version == 3 else each.v1_name or each.name: getattr(config, field)
-            for field, each in ATTRIBUTES.items()
-            if field != "values" or has_values
-        },
-        "encryptedDataKey": config.encrypted_data_key,
-    }
+    form = _build_form(server, config, has_values=has_values)
     if is_new and server.is_own:
         form["createOnly"] = "true"
     headers = {} if expected is None else {"casMd5": expected}
@@ -304,11 +305,29 @@ async def publish(
         for place in server.locate_all(namespace, config.key):
             await server.admin.request("POST", _CONFIG[server.version], place | form, headers)
     except ServerRefused as error:
-        if error.code == _EXISTS or (expected is not None and "cas" in str(error).lower()):
-            raise Changed(_CHANGED) from None
-        if error.code == 500 and not server.is_own and max(config.content, default="") > "\uffff":
-            raise ServerRefused(f"{error} ({_NARROW_TABLES})", error.code) from None
-        raise
+        raise _explain_refusal(error, server, config, has_condition=expected is not None) from None
+
+
+def _build_form(server: Server, config: Config, *, has_values: bool) -> dict[str, str]:
+    """Return the parameters of a publication. Empty attributes are sent too, which removes those of the target."""
+    form = {"content": config.content, "type": config.type or DEFAULT_TYPE}
+    for field, attribute in ATTRIBUTES.items():
+        if field != "values" or has_values:
+            name = attribute.name if server.version == 3 else attribute.v1_name or attribute.name
+            form[name] = getattr(config, field)
+    form["encryptedDataKey"] = config.encrypted_data_key
+    return form
+
+
+def _explain_refusal(error: ServerRefused, server: Server, config: Config, *, has_condition: bool) -> Exception:
+    """Return the error for a refused publication."""
+    # Nacos has no code for a failed compare-and-set, only a text.
+    if error.code == _EXISTS or (has_condition and "cas" in str(error).lower()):
+        return Changed(_CHANGED)
+    needs_four_bytes = max(config.content, default="") > "\uffff"
+    if error.code == 500 and not server.is_own and needs_four_bytes:
+        return ServerRefused(f"{error} ({_NARROW_TABLES})", error.code)
+    return error
 
 
 async def remove_config(server: Server, namespace: str, key: Key) -> None:

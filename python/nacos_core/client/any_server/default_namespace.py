@@ -7,7 +7,7 @@ off; then the empty tenant keeps outdated and removed configurations.
 
 import sqlite3
 from collections.abc import Iterable, Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from nacos_core.client.any_server.model import Key, Listed, Remark
 from nacos_core.common.names import DEFAULT_NAMESPACE
@@ -73,6 +73,29 @@ class Tenants:
         return public if prefers_public else empty
 
 
+class _Pair(NamedTuple):
+    """A row of the empty tenant, and the row of the tenant ``public`` with the same key."""
+
+    table: str
+    group: str
+    data_id: str
+    empty_row: int
+    public_row: int | None
+    is_same: bool
+    """Clients would notice no difference."""
+    is_copy: bool
+    """Nacos 3 has written the row of the empty tenant as a copy of the other."""
+
+    def note(self, text: str) -> Remark:
+        """Return a remark that needs no decision."""
+        return Remark("", f"{DEFAULT_NAMESPACE}/{self.group}/{self.data_id}", text, DEFAULT_NAMESPACE)
+
+    def doubt(self, text: str) -> Remark:
+        """Return the remark on an item that is not copied until a person has decided."""
+        kind = "configurations" if self.table == "config_info" else "gray releases"
+        return Remark(kind, f"{DEFAULT_NAMESPACE}/{self.group}/{self.data_id}", text, DEFAULT_NAMESPACE)
+
+
 def join_tenants(db: sqlite3.Connection, preferred: str) -> Iterator[Remark]:
     """Remove one row of each pair, and the rows that are in doubt. Yield a remark for each of those.
 
@@ -81,35 +104,42 @@ def join_tenants(db: sqlite3.Connection, preferred: str) -> Iterator[Remark]:
     """
     query = "SELECT max(tenant_id = ?), max(src_user IS ?) FROM config_info WHERE tenant_id IN ('', ?)"
     is_nacos_3 = all(db.execute(query, [DEFAULT_NAMESPACE, COPY_USER, DEFAULT_NAMESPACE]).fetchone())
-    for table, (more_key, values) in _VERSIONS.items():
-        same_key = " AND ".join(f"new.{name} = old.{name}" for name in ("group_id", "data_id", *more_key))
-        same_values = " AND ".join(f"{each.format('new')} IS {each.format('old')}" for each in values)
-        query = f"""SELECT old.group_id, old.data_id, old.rowid, new.rowid, {same_values}, old.src_user IS ?
-            FROM {table} AS old LEFT JOIN {table} AS new ON new.tenant_id = ? AND {same_key} WHERE old.tenant_id = ''"""
-        kind = "configurations" if table == "config_info" else "gray releases"
+    for table in _VERSIONS:
         may_be_leftover = is_nacos_3 and table in ("config_info", "config_info_gray")
-        for group, data_id, old, new, is_same, is_copy in db.execute(query, [COPY_USER, DEFAULT_NAMESPACE]).fetchall():
-            name = f"{DEFAULT_NAMESPACE}/{group}/{data_id}"
-            if new is None:
-                if not may_be_leftover or preferred == EMPTY:
-                    continue
-                removed = [old]
-                skipped = Remark("", name, "only the empty tenant has it: skipped", DEFAULT_NAMESPACE)
-                yield skipped if preferred else Remark(kind, name, _LEFTOVER, DEFAULT_NAMESPACE)
-            elif is_same:
-                removed = [old if is_copy or preferred == DEFAULT_NAMESPACE else new]
-            elif is_copy and not preferred:
-                removed = [old]
-                yield Remark("", name, "its outdated copy with the empty tenant is skipped", DEFAULT_NAMESPACE)
-            elif preferred:
-                removed = [new if preferred == EMPTY else old]
-                if table == "config_info":
-                    _remove_details(db, DEFAULT_NAMESPACE if preferred == EMPTY else "", group, data_id)
+        for pair in _list_pairs(db, table):
+            if pair.public_row is not None:
+                removed, remark = _choose_row(db, pair, preferred)
+            elif may_be_leftover and preferred != EMPTY:
+                removed = [pair.empty_row]
+                remark = pair.note("only the empty tenant has it: skipped") if preferred else pair.doubt(_LEFTOVER)
             else:
-                removed = [old, new]
-                yield Remark(kind, name, _CONFLICT, DEFAULT_NAMESPACE)
+                continue
+            if remark is not None:
+                yield remark
             db.executemany(f"DELETE FROM {table} WHERE rowid = ?", [(each,) for each in removed])
     db.execute("DELETE FROM his_config_info WHERE src_user = ?", [COPY_USER])
+
+
+def _list_pairs(db: sqlite3.Connection, table: str) -> list[_Pair]:
+    more_key, values = _VERSIONS[table]
+    same_key = " AND ".join(f"new.{name} = old.{name}" for name in ("group_id", "data_id", *more_key))
+    same_values = " AND ".join(f"{each.format('new')} IS {each.format('old')}" for each in values)
+    query = f"""SELECT old.group_id, old.data_id, old.rowid, new.rowid, {same_values}, old.src_user IS ?
+        FROM {table} AS old LEFT JOIN {table} AS new ON new.tenant_id = ? AND {same_key} WHERE old.tenant_id = ''"""
+    return [_Pair(table, *row) for row in db.execute(query, [COPY_USER, DEFAULT_NAMESPACE])]
+
+
+def _choose_row(db: sqlite3.Connection, pair: _Pair, preferred: str) -> tuple[list[int | None], Remark | None]:
+    """Return the rows to remove of a pair that both tenants have, and the remark on that."""
+    if pair.is_same:
+        return [pair.empty_row if pair.is_copy or preferred == DEFAULT_NAMESPACE else pair.public_row], None
+    if preferred:
+        if pair.table == "config_info":  # the tags and the history of the other version go with it
+            _remove_details(db, DEFAULT_NAMESPACE if preferred == EMPTY else "", pair.group, pair.data_id)
+        return [pair.public_row if preferred == EMPTY else pair.empty_row], None
+    if pair.is_copy:
+        return [pair.empty_row], pair.note("its outdated copy with the empty tenant is skipped")
+    return [pair.empty_row, pair.public_row], pair.doubt(_CONFLICT)
 
 
 def _remove_details(db: sqlite3.Connection, tenant: str, group: str, data_id: str) -> None:

@@ -86,17 +86,28 @@ for _each in (promote, unmerged, recover, set_aside):
 
 
 def _print_members(out: Printer, found: ClusterStatus) -> None:
-    raft, sites = found.raft, None if found.sites is msgspec.UNSET else found.sites
-    lags = {each.node_id: str(each.lag) for each in raft.followers}
-    lags |= {each.node_id: _show_lag(each.entries, each.seconds) for each in sites.lags} if sites else {}
+    sites = None if found.sites is msgspec.UNSET else found.sites
+    lags = {each.node_id: str(each.lag) for each in found.raft.followers}
+    heads = ["ADDRESS", "ID", "PART", "STATE", "BEHIND"]
+    if sites:
+        lags |= {each.node_id: _show_lag(each.entries, each.seconds) for each in sites.lags}
+        heads.insert(0, "SITE")
     rows = []
     for member in found.members:
         info = member.extend_info
-        part = "standby" if sites and info.part == "learner" and (info.site or "") == sites.standby else info.part
-        row = member.address or "-", info.node_id, "leader" if info.leader else part, member.state
-        rows.append([*[info.site or "-"] * bool(sites), *row, lags.get(info.node_id, "")])
-    out.table((*["SITE"] * bool(sites), "ADDRESS", "ID", "PART", "STATE", "BEHIND"), sorted(rows))
+        part: str = info.part
+        if info.leader:
+            part = "leader"
+        elif sites and part == "learner" and (info.site or "") == sites.standby:
+            part = "standby"
+        row = [member.address or "-", info.node_id, part, member.state, lags.get(info.node_id, "")]
+        rows.append([info.site or "-", *row] if sites else row)
+    out.table(tuple(heads), sorted(rows))
+    _print_position(out, found)
 
+
+def _print_position(out: Printer, found: ClusterStatus) -> None:
+    raft, sites = found.raft, None if found.sites is msgspec.UNSET else found.sites
     position = f"cluster {raft.cluster_id}, term {raft.term}, committed up to entry {raft.commit_index}"
     leader = next((each.address for each in found.members if each.extend_info.leader), None)
     if sites:

@@ -52,16 +52,9 @@ def _issue(given: Sequence[str], folder: Path, days: int) -> list[Path]:
 
     if not 1 <= days <= 3650:
         raise SettingsError(f"--days {days}: use 1 to 3650")
-    members = [tuple(dict.fromkeys(name.strip() for name in each.split(","))) for each in given]
-    for name in (name for member in members for name in member):
-        if not _NAME.fullmatch(name):
-            raise SettingsError(f"{name!r} is not a host name or an address")
+    members = [_read_names(each) for each in given]
     titles = [member[0].replace(":", "_").replace("*", "any") for member in members]
-    targets = [folder / f"{title}{end}" for title in titles for end in (".pem", "-key.pem")]
-    taken = next((path for path in targets if path.exists()), None)
-    if taken is not None or AUTHORITY in titles or len(set(titles)) < len(titles):
-        reason = f"{taken} exists already" if taken is not None else "two certificates would have the same file"
-        raise SettingsError(f"{reason}: nothing was written")
+    _check_files_are_new(folder, titles)
     now = system_wall_clock() // 1000
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -74,6 +67,24 @@ def _issue(given: Sequence[str], folder: Path, days: int) -> list[Path]:
     except ValueError as error:
         raise SettingsError(f"cannot issue a certificate: {error}") from None
     return written
+
+
+def _read_names(text: str) -> tuple[str, ...]:
+    """Return the different names of one member, which are separated by commas."""
+    names = tuple(dict.fromkeys(name.strip() for name in text.split(",")))
+    for name in names:
+        if not _NAME.fullmatch(name):
+            raise SettingsError(f"{name!r} is not a host name or an address")
+    return names
+
+
+def _check_files_are_new(folder: Path, titles: list[str]) -> None:
+    for title in titles:
+        for path in (folder / f"{title}.pem", folder / f"{title}-key.pem"):
+            if path.exists():
+                raise SettingsError(f"{path} exists already: nothing was written")
+    if AUTHORITY in titles or len(set(titles)) < len(titles):
+        raise SettingsError("two certificates would have the same file: nothing was written")
 
 
 def _authority(folder: Path, now: int) -> tuple[str, list[Path]]:

@@ -291,7 +291,8 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
             out.target = server.build_target(namespace, options.get("group"))
             with interrupting(), server.connect(name, namespace, cache) as client:
                 if name not in _READING:
-                    out.hint(f"target: {server.describe()}" + f", namespace {client.namespace}" * is_inside)
+                    inside = f", namespace {client.namespace}" if is_inside else ""
+                    out.hint(f"target: {server.describe()}{inside}")
                 return handler(out, client, **options, **passed)
 
         vars(run).update(epilog=EPILOG, has_one_namespace=has_one_namespace)
