@@ -56,7 +56,7 @@ _SOURCE_HELP: Final = "http://host:8848, mysql://user@host/database, postgresql:
 
 
 class _Options(NamedTuple):
-    target: remote.Server
+    target: remote.ServerOptions
     source_username: str | None
     source_password: str | None
     namespace: list[str]
@@ -107,7 +107,7 @@ def main(out: Printer, user: str | None, namespace: Sequence[str], **options: An
 
     from nacos_core.tools.shared.signals import until_signalled
 
-    target = remote.Server.take(options)
+    target = remote.ServerOptions.take(options)
     out.target = target.build_target()
     out.hint(f"target: {target.describe()}")
     args = _Options(target, *_read_login(out, user), [namespace_of(each) for each in namespace], **options)
@@ -300,11 +300,11 @@ async def _open_archive(args: _Options, stack: AsyncExitStack, report: Report) -
 def _source_admin(args: _Options) -> AdminApi:
     """The certificate of this client is only for the target."""
     login = args.source_username, args.source_password
-    server = remote.Server(args.source, *login, args.source_ca_file, None, None, args.target.timeout)
+    server = remote.ServerOptions(args.source, *login, args.source_ca_file, None, None, args.target.timeout)
     return _administer(server, "--source-ca-file")
 
 
-def _administer(server: remote.Server, ca_option: str) -> AdminApi:
+def _administer(server: remote.ServerOptions, ca_option: str) -> AdminApi:
     from nacos_core.client.http.api import AdminApi
 
     servers, tls, login = server.prepare(ca_option)

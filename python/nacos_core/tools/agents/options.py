@@ -11,7 +11,7 @@ from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import combine, option
 from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
-from nacos_core.tools.shared.remote import Server, namespace_option, server_options
+from nacos_core.tools.shared.remote import ServerOptions, namespace_option, server_options
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,7 +37,7 @@ def as_application(handler: Handler) -> Handler:
         from nacos_core.client.session import Session
 
         may_write = bool(options.get("register"))
-        server = Server.take(options, may_write=may_write)
+        server = ServerOptions.take(options, may_write=may_write)
         if may_write:
             server.check_namespace(namespace)
         out.target = server.build_target(namespace, options["group"])

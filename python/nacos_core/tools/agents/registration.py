@@ -14,7 +14,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
 from nacos_core.tools.naming.addresses import format_address
 from nacos_core.tools.shared.printer import Printer
-from nacos_core.tools.shared.remote import Server
+from nacos_core.tools.shared.remote import ServerOptions
 
 _PROBE_SECONDS: Final = 1.0
 _STARTING_PROBE_SECONDS: Final = 0.2
@@ -30,7 +30,7 @@ class Registration:
 
     out: Printer
     client: Client
-    server: Server
+    server: ServerOptions
     service: str
     port: int
     group: str

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from nacos_core.tools.shared.printer import Printer
-    from nacos_core.tools.shared.remote import Server
+    from nacos_core.tools.shared.remote import ServerOptions
 
 _CACHES_HELP: Final = "after the drain, wait this long for callers (5s); Spring's load balancer needs 35s"
 _EPILOG: Final = "The exit code is that of the process, 128 plus its signal, or 126 or 127 if it cannot be started."
@@ -74,7 +74,7 @@ def _end_by_interrupt() -> None:
 @as_application
 def main(
     out: Printer,
-    server: Server,
+    server: ServerOptions,
     opening: Opening,
     program: Sequence[str],
     env: Sequence[str],

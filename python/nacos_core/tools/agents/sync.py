@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from nacos_core.tools.shared.printer import Printer
-    from nacos_core.tools.shared.remote import Server
+    from nacos_core.tools.shared.remote import ServerOptions
 
 _CHECK_HELP: Final = "must accept the new file. With {file}, it gets a copy, and FILE changes only afterwards"
 
@@ -48,7 +48,7 @@ def _read_mode(text: str) -> int:
 @as_application
 def main(
     out: Printer,
-    server: Server,
+    server: ServerOptions,
     opening: Opening,
     file: Path,
     config: str | None,

@@ -51,7 +51,7 @@ _PLAIN_NAME: Final = re.compile(r"[\w.:@/-]+")
 """A shell would expand other characters in the names of a server."""
 
 
-class Server(NamedTuple):
+class ServerOptions(NamedTuple):
     """The options that every command for a server has."""
 
     server: str
@@ -67,7 +67,7 @@ class Server(NamedTuple):
     """Only one that has these servers."""
 
     @classmethod
-    def take(cls, options: dict[str, Any], *, may_ask: bool = True, may_write: bool = True) -> Server:
+    def take(cls, options: dict[str, Any], *, may_ask: bool = True, may_write: bool = True) -> ServerOptions:
         """Remove these options from those of a command, and complete the login."""
         given = cls(*(options.pop(name) for name in cls._fields[:-2]))
         server, context = _choose_context(given.server, options.pop("context"), may_write=may_write)
@@ -178,7 +178,7 @@ def _is_typed(name: str) -> bool:
     return running is not None and running.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
 
 
-def _check_empty_scope(out: Printer, server: Server, options: Mapping[str, Any]) -> None:
+def _check_empty_scope(out: Printer, server: ServerOptions, options: Mapping[str, Any]) -> None:
     """Notice a variable that a script has not set. An empty group means all, and an empty namespace ``public``."""
     if options.get("prune") and options.get("group") == "" and _is_typed("group"):
         raise nacos_core.SettingsError("--group is empty, so --prune would cover all groups: name one, or omit it")
@@ -246,7 +246,7 @@ certificate_options: Final = combine(
 def server_options(
     timeout_seconds: float = 5.0, timeout_help: str = "timeout of one request"
 ) -> Callable[[Handler], Handler]:
-    """Add the options of ``Server``, and ``--json``."""
+    """Add the options of ``ServerOptions``, and ``--json``."""
     add = partial(option, section="server")
     servers = "URLs of one or more servers, separated by commas; a path replaces /nacos (http://127.0.0.1:8848)"
     timeout = f"{timeout_help} ({timeout_seconds:g})"
@@ -278,7 +278,7 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
 
             before, name = dict(options), out.command.split()[-1]
             may_write = name not in _HARMLESS
-            server = Server.take(options, may_write=may_write)
+            server = ServerOptions.take(options, may_write=may_write)
             chosen = before | {"server": server.server, "context": server.context}
             passed = {each: chosen[each] for each in passes}
             namespace, cache = options.pop("namespace", None), options.pop("cache", None)
@@ -310,7 +310,7 @@ def live_names(
         with suppress(nacos_core.NacosCoreError, click.UsageError):
             options = {str(each.name): each.get_default(context) for each in context.command.params}
             options |= {name: each for name, each in context.params.items() if each is not None}
-            server = Server.take(options | {"timeout": _COMPLETION_SECONDS}, may_ask=False, may_write=False)
+            server = ServerOptions.take(options | {"timeout": _COMPLETION_SECONDS}, may_ask=False, may_write=False)
             with (
                 context.scope(cleanup=False),
                 server.connect("completion", context.params.get("namespace")) as client,
