@@ -165,4 +165,7 @@ def complete_front_matter(markdown: str, **fields: str) -> str:
 def normalize_version(text: str) -> str:
     """Return a version as ``1.2.3`` or ``v1``, with zeros for missing numbers; an empty text if it is neither."""
     found = _read_version(text)
-    return "" if found is None else found[1] or found[2] + ".0" * (2 - found[2].count(".")) + (found[3] or "")
+    if found is None:
+        return ""
+    short, numbers, suffix = found.groups("")
+    return short or numbers + ".0" * (2 - numbers.count(".")) + suffix

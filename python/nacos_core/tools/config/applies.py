@@ -96,4 +96,6 @@ def _row(each: ApplySummary) -> tuple[object, ...]:
 def _count(summary: ApplySummary) -> str:
     counts = {"created": summary.created_count, "changed": summary.changed_count, "removed": summary.removed_count}
     texts = [f"{count} {name}" for name, count in counts.items() if any(counts.values()) or not summary.values_count]
-    return ", ".join(texts + [count_of(summary.values_count, "value")] * bool(summary.values_count))
+    if summary.values_count:
+        texts.append(count_of(summary.values_count, "value"))
+    return ", ".join(texts)

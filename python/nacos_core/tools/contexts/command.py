@@ -29,7 +29,8 @@ def list_contexts(out: Printer) -> None:
     shown = [out.merge(each, isCurrent=each.name == current) for each in found]
     out.result([{name: value for name, value in each.items() if name != "token"} for each in shown])
     rows = [
-        (it.name + " *" * (it.name == current), it.server, namespace_of(it.namespace), _name_user(it)) for it in found
+        (f"{it.name} *" if it.name == current else it.name, it.server, namespace_of(it.namespace), _name_user(it))
+        for it in found
     ]
     out.table(("NAME", "SERVER", "NAMESPACE", "USER"), rows)
     _warn_of_variables(out)
@@ -71,7 +72,8 @@ def remove(out: Printer, name: str) -> None:
 def _name_user(context: contexts.Context) -> str:
     if context.username and not context.token:
         return f"{context.username} (logged out)"
-    return context.username + " (expired)" * (0 < context.expires_ms <= system_wall_clock())
+    is_expired = 0 < context.expires_ms <= system_wall_clock()
+    return f"{context.username} (expired)" if is_expired else context.username
 
 
 def _warn_of_variables(out: Printer) -> None:
