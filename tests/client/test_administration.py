@@ -11,6 +11,7 @@ import anyio
 import pytest
 
 import nacos_core
+from nacos_core import cli
 from nacos_core.client import blocking
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
@@ -150,6 +151,19 @@ def test_missing_function_is_no_missing_object(client, monkeypatch):
 def test_callback_that_calls_the_client_fails_instead_of_hanging(client):
     with pytest.raises(RuntimeError, match="cannot call the client"):
         client.backups.save(io.BytesIO(), progress=lambda *_: client.cluster.status())
+
+
+def test_errors_name_arguments_instead_of_options(client, tmp_path):
+    for folder in ("one", "two"):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "system.txt").write_text(folder)
+    client.ai.publish("prompt", tmp_path / "one" / "system.txt")
+    with pytest.raises(nacos_core.SettingsError, match="give name='two' for a prompt of its own, or name='system'"):
+        client.ai.publish("prompt", tmp_path / "two" / "system.txt")
+
+    assert cli.main(["key", "new", str(tmp_path / "key")]) == 0
+    with pytest.raises(nacos_core.NacosCoreError, match=r"check `data_key_file`$"):
+        client.backups.save(tmp_path / "backup", data_key_file=tmp_path / "key")
 
 
 def test_client_logs_in_again_when_its_token_is_refused():

@@ -24,6 +24,8 @@ from support.silent_server import disconnecting_server
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    import httpx
+
     from support.node_thread import NodeThread
 
 
@@ -106,6 +108,19 @@ def test_admin_operations_on_configs(
 
     with node_of_2x(node) as old:
         run(backend, work, old if is_old else node.url)
+
+
+def test_raw_response_is_one_of_httpx(backend: str, node: NodeThread) -> None:
+    async def read(response: httpx.Response) -> tuple[int, str, bytes]:
+        return response.status_code, response.headers["Config-Type"], await response.aread()
+
+    async def work() -> None:
+        async with open_client(node.url) as client, Admin(parse_servers(node.url), "public") as admin:
+            await client.config.publish("raw.yaml", "a: 1")
+            query = {"dataId": "raw.yaml", "group": "DEFAULT_GROUP"}
+            assert await admin.read_raw("/nacos/v1/cs/configs", query, read) == (200, "yaml", b"a: 1")
+
+    run(backend, work)
 
 
 def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: NodeThread) -> None:

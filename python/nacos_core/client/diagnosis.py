@@ -31,6 +31,7 @@ from nacos_core.client.remedies import (
     is_unknown_name,
 )
 from nacos_core.client.session import GrpcResponse
+from nacos_core.client.spelling import option
 
 if TYPE_CHECKING:
     from anyio.abc import ByteStream
@@ -322,12 +323,14 @@ async def _check_login(
     """Return the token if the user can log in."""
     if login is None:
         if is_required:
-            text = "clients must log in: give them a user, and this command --username to check its password"
+            user = option("this command --username", "this client `username`")
+            text = f"clients must log in: give them a user, and {user} to check its password"
             findings.append(_note("login", text))
         return None
     user = login.username
     if isinstance(login, SavedLogin):
-        findings.append(_note("login", f"a context has no password to check: give --password for that of {user}"))
+        password = option("--password", "`password`")
+        findings.append(_note("login", f"a context has no password to check: give {password} for that of {user}"))
         return await login.token(server)
     try:
         token = (await login.fetch(server)).access_token

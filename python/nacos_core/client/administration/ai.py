@@ -105,9 +105,7 @@ class AiRegistry:
         """
         is_named_by_file = kind == "prompt" and not name
         selection, name, version = read_version(kind, Path(path), name, version)
-        warnings = (
-            [respell(check_prompt_name(Path(path), name))] if is_named_by_file and await self._find(kind, name) else []
-        )
+        warnings = [check_prompt_name(Path(path), name)] if is_named_by_file and await self._find(kind, name) else []
         options = {
             "version": version,
             "status": status,

@@ -9,6 +9,7 @@ import msgspec
 from nacos_core.client.administration.ai_files import Selection
 from nacos_core.client.administration.files import decode_text, read_bytes
 from nacos_core.client.administration.notes import respell
+from nacos_core.client.spelling import option
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import from_system, to_system
 from nacos_core.common.windows_names import is_reserved
@@ -80,11 +81,12 @@ def check_prompt_name(given: Path, name: str) -> str:
     path = given.resolve()
     twins = (folder / path.name for folder in path.parent.parent.glob("*/") if folder != path.parent)
     if name.lower() in _USUAL_PROMPT_NAMES and (twin := next(filter(os.path.exists, twins), None)):
+        own, same = (option(f"--name {each}", f"name={each!r}") for each in (path.parent.name, name))
         raise SettingsError(
             f"the prompt {name} exists, and {twin} would get this name too:"
-            f" give --name {path.parent.name} for a prompt of its own, or --name {name} for a new version"
+            f" give {own} for a prompt of its own, or {same} for a new version"
         )
-    return f"{given} became a version of the existing prompt {name}: give --name to choose the prompt"
+    return respell(f"{given} became a version of the existing prompt {name}: give --name to choose the prompt")
 
 
 def save_files(files: list[AiFile], folder: Path) -> None:

@@ -228,7 +228,7 @@ class OneConfig:
     async def _roll_back_in_steps(self, id: str, *, values: bool) -> Change[str]:
         current, events = await self._read_current(), await self._list_changes()
         if events is None:
-            raise NotSupported(rollouts.NOT_SUPPORTED)
+            raise NotSupported(respell(rollouts.NOT_SUPPORTED))
         formal = [each for each in events if not each["grayName"]]
         event = next((each for each in formal if str(each["id"]) == id.lstrip("0")), None)
         if event is None:

@@ -7,7 +7,7 @@ from typing import Any, Final, TypeAlias, TypeVar
 import anyio
 import msgspec
 
-from nacos_core.client.administration.notes import PENDING, warn
+from nacos_core.client.administration.notes import PENDING, respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, encode
 from nacos_core.client.administration.terms import AnyChange, Change
 from nacos_core.client.answers import decode
@@ -45,7 +45,7 @@ async def start_undo(remote: Remote, id: str) -> Change[Any]:
 
 async def _begin(remote: Remote, request: Awaitable[Any]) -> Change[Any]:
     try:
-        started = await remote.lacking(NOT_SUPPORTED).explain(request)
+        started = await remote.lacking(respell(NOT_SUPPORTED)).explain(request)
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
     warn(*started.get("warnings", ()))
