@@ -120,8 +120,7 @@ def test_container_tolerates_other_parsers(case, tmp_path: Path):
 def test_keys_tolerate_source_files(case):
     found = None
     with suppress(Uncertain):
-        value = read_outline(StoredContent(case.text, case.format), case.format, "it").settings["pwd"].values[""]
-        found = value if case.format == "properties" else value[1]
+        found = read_outline(StoredContent(case.text, case.format), case.format, "it").settings["pwd"].single.text
     assert found == expect(case, SOURCE_FILES)
 
 

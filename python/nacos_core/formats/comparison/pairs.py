@@ -1,61 +1,23 @@
-"""Two versions of a configuration, key by key.
-
-An edit is only a guess at the layout. So its result is read again, and must differ in exactly the chosen keys.
-"""
+"""Two versions of a configuration, key by key."""
 
 import re
-from bisect import bisect_right
 from collections.abc import Collection, Sequence
-from functools import cached_property
-from typing import Any, Final, TypeAlias
+from typing import Any, TypeAlias
 
 from nacos_core.common.suggestions import guess_of
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.keys import outline
+from nacos_core.formats.keys.checks import check_result
+from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
 from nacos_core.formats.keys.names import list_sections, relax
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
-from nacos_core.formats.masking.hiding import MASK
-from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.results.promotion import KeyDifference, Presence
 
 Outline: TypeAlias = outline.Outline[Any]
 Setting: TypeAlias = outline.Setting[Any]
 
-_OPENING: Final = "${{"
 _dotted_index = re.compile(r"\.([1-9]\d{0,8})(?=\.|\Z)")
-
-
-class _Side:
-    """One of the two contents."""
-
-    def __init__(self, stored: StoredContent, format: str, name: str, known: Collection[str]) -> None:
-        self.stored, self.outline = stored, read_outline(stored, format, name)
-        self.settings = self.outline.settings
-        self._format, self._known = format, known
-
-    @cached_property
-    def secrets(self) -> list[Secret]:
-        return read_secrets(self.outline.text, self._format, self._known)
-
-    def show(self, setting: Setting) -> str:
-        """Return a value as it is written, with its secrets masked."""
-        return "\n".join(self._hide(start, end) for start, end in setting.spans)
-
-    def has_opening(self, setting: Setting) -> bool:
-        """Return whether a value has a reference, or a plain text that a template would take for one."""
-        return _OPENING in self.outline.spell(setting)
-
-    def has_reference(self, setting: Setting) -> bool:
-        return self.stored.is_template and self.has_opening(setting)
-
-    def _hide(self, start: int, end: int) -> str:
-        text, secrets, pieces, at = self.outline.text, self.secrets, [], start
-        number = bisect_right(secrets, start, key=lambda each: each.end)
-        while number < len(secrets) and secrets[number].start < end:
-            pieces += [text[at : secrets[number].start], MASK]
-            at, number = secrets[number].end, number + 1
-        return "".join([*pieces, text[at:end]])
 
 
 class Pair:
@@ -69,8 +31,8 @@ class Pair:
         self.format = choose_format(data_id, target.type)
         if (other := format_of(data_id, source.type)) != self.format:
             raise Uncertain(f"the source is {other}, and the target is {self.format}")
-        self._source = _Side(source, self.format, "the source", known)
-        self._target = _Side(target, self.format, "the target", known)
+        self._source = KeyedContent(source, self.format, known, "the source")
+        self._target = KeyedContent(target, self.format, known, "the target")
         extra = (each for each in self._target.settings.values() if each.key not in self._source.settings)
         self._twins = {(relax(each.name), each.scope): each.key for each in extra}
 
@@ -92,7 +54,7 @@ class Pair:
         new, old = self._source.settings.get(key), self._target.settings.get(key)
         state: Presence = "extra" if new is None else "missing" if old is None else "different"
         return KeyDifference(
-            self._hide_key(key),
+            (self._source if new else self._target).hide_key(key),
             state,
             source=self._source.show(new) if new else None,
             target=self._target.show(old) if old else None,
@@ -111,9 +73,8 @@ class Pair:
         after = StoredContent(BOM + text if before.content.startswith(BOM) else text, before.type, is_template)
 
         result = read_outline(after, self.format, "the target with these keys")
-        self._check_values(result, chosen)
+        check_result(target, result, chosen)
         added = [each.key for each in chosen if each.key not in self._target.settings]
-        _check_profiles(result, added)
         self._check_numbered_keys(result, added)
         return after
 
@@ -131,15 +92,7 @@ class Pair:
         return keys
 
     def _differs(self, key: str) -> bool:
-        new, old = self._source.settings.get(key), self._target.settings.get(key)
-        return new is None or old is None or new.values != old.values
-
-    def _hide_key(self, key: str) -> str:
-        if ":" in key or "=" in key:  # a URL, or `{password:text}`
-            for secret in (*self._source.secrets, *self._target.secrets):
-                if secret.kind == "key":
-                    key = key.replace(secret.value, MASK)
-        return key
+        return self._source.differs(self._target, key)
 
     def _find_obstacle(self, new: Setting, old: Setting | None) -> str:
         if new.obstacle:
@@ -158,25 +111,13 @@ class Pair:
         """A reference must stay a reference, and a plain text a plain text."""
         source, target = self._source, self._target
         if source.has_reference(new):
-            if not target.stored.is_template and _OPENING in target.outline.text:
+            if not target.stored.is_template and OPENING in target.outline.text:
                 return "the target would become a template, but has ${{ as plain text"
         elif target.stored.is_template and source.has_opening(new):
             return "its plain text would become a reference, because the target is a template"
         elif old and target.has_reference(old):
-            return "a plain text would replace a reference: change the named value instead"
+            return HAS_REFERENCE
         return ""
-
-    def _check_values(self, result: Outline, chosen: Sequence[Setting]) -> None:
-        expected = self._target.settings | {each.key: each for each in chosen}
-        filled = {(section, each.scope) for each in chosen for section in list_sections(each.name)}
-        for key in expected | result.settings:
-            wanted, found = expected.get(key), result.settings.get(key)
-            if wanted and found:
-                is_right = (wanted.values, wanted.obstacle) == (found.values, found.obstacle)
-            else:  # an empty section is no setting any more once it has keys
-                is_right = wanted is not None and wanted.is_vacant and (wanted.name, wanted.scope) in filled
-            if not is_right:
-                raise Uncertain(f"{key} would get a wrong value, because of an anchor or the layout of the target")
 
     def _check_numbered_keys(self, result: Outline, added: Sequence[str]) -> None:
         """Spring binds ``hosts.0`` and ``hosts.1`` to a list too, and refuses a gap. A map may have such keys."""
@@ -196,13 +137,3 @@ def _list_numbered(content: Outline) -> set[tuple[str, str]]:
     for each in content.settings.values():
         found.update((name, each.scope) for name in (each.name, *list_sections(each.name)) if name[-1:].isdigit())
     return found
-
-
-def _check_profiles(result: Outline, added: Sequence[str]) -> None:
-    """Later documents win in Spring, so a new key for all profiles must not follow the same key of one profile."""
-    first_of_profiles = {each.name: each for each in reversed(result.settings.values()) if each.scope}
-    for key in added:
-        new = result.settings[key]
-        overridden = None if new.scope else first_of_profiles.get(new.name)
-        if overridden and overridden.document < new.document:
-            raise Uncertain(f"{key} would override {overridden.key}, which stands in an earlier document")

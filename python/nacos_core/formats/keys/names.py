@@ -4,6 +4,7 @@ import re
 from typing import Final, NamedTuple
 
 _SECTIONS_COUNT_MAX: Final = 32
+_level = re.compile(r"(?:[^.\[]++|\[[^\]]*+]?)++")
 _index = re.compile(r"\[\d*]")
 
 
@@ -30,6 +31,11 @@ def join(section: str, name: str) -> str:
     """Return the name of a key below a section. No dot stands before a bracket."""
     name = name.replace(".[", "[")
     return f"{section}.{name}" if section and not name.startswith("[") else section + name
+
+
+def split_outside_brackets(name: str) -> list[str]:
+    """Return ``a`` and ``b[c.d]`` for ``a.b[c.d]``."""
+    return _level.findall(name)
 
 
 def relax(name: str) -> str:

@@ -2,12 +2,16 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, TypeVar
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.formats.keys.names import relax, split_item
+from nacos_core.results.keys import KeyType
+
+if TYPE_CHECKING:
+    from nacos_core.formats.keys.spelling import Value
 
 LINE_END: Final = re.compile(r"\r\n|\r|\n")
 REPEATED: Final = "it is set more than once"
@@ -20,13 +24,22 @@ class Uncertain(ConfigRefused):
     """A content cannot be read by key, or a key has no certain place. The text quotes no value."""
 
 
+class Single(NamedTuple):
+    """A value that is no list. It is equal for values that applications read alike, in any quotes."""
+
+    type: KeyType
+    text: str
+    tag: str = ""
+    """A type of YAML that ``type`` does not tell, such as ``binary``."""
+
+
 @dataclass(eq=False)
 class Part:
     """One stretch of a content that gives a key its value, or some items of its list."""
 
     name: str
     """The whole dotted name. For items of a list it is that of the first, such as ``hosts[0]``."""
-    values: dict[str, object]
+    values: dict[str, Single]
     """The single values, by their names behind that of the setting: ``""``, or such as ``[0].port``."""
     key_start: int
     start: int
@@ -58,7 +71,7 @@ class Setting(Generic[P]):
     document: int
     parts: list[P] = field(default_factory=list)
     """Only a list can have several."""
-    values: dict[str, object] = field(default_factory=dict)
+    values: dict[str, Single] = field(default_factory=dict)
     """Those of all parts. They are equal for values that applications read alike."""
     obstacle: str = ""
 
@@ -66,6 +79,17 @@ class Setting(Generic[P]):
     def key(self) -> str:
         """Its name for people."""
         return f"{self.name}@{self.scope}" if self.scope else self.name
+
+    @property
+    def single(self) -> Single | None:
+        """Its value, unless that is a list."""
+        single = self.values.get("") if len(self.values) == 1 else None
+        return None if single is None or single.type == "list" else single
+
+    @property
+    def type(self) -> KeyType:
+        """The type of its value."""
+        return "list" if self.single is None else self.single.type
 
     @property
     def is_vacant(self) -> bool:
@@ -105,13 +129,16 @@ class Edit(NamedTuple):
 class Outline(ABC, Generic[P]):
     """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse."""
 
-    def __init__(self, text: str, readable: str) -> None:
-        """Read ``readable``, in which numbers of the same length stand for the references of ``text``."""
-        self.text, self.readable = text, readable
+    def __init__(self, text: str, replace_references: Callable[[str], str]) -> None:
+        self.text, self._replace_references = text, replace_references
+        self.readable = replace_references(text)
+        """The text that is parsed. Numbers of the same length stand for its references."""
         self.settings: dict[str, Setting[P]] = {}
         """By their keys, in the order of the content."""
         self.scopes: list[str] = []
         """The profiles of each document."""
+        self.conditions: list[list[P]] = []
+        """The parts that name those profiles."""
         for document in self._read():
             self._add_document(document)
 
@@ -122,6 +149,28 @@ class Outline(ABC, Generic[P]):
     @abstractmethod
     def take(self, source: Self, chosen: Sequence[Setting[P]]) -> Iterable[Edit]:
         """Return the edits that give this content some settings of another one in the same format."""
+
+    @abstractmethod
+    def draft(self, name: str, scope: str, value: "Value") -> tuple[Self, Setting[P]]:
+        """Return a source for ``take`` with its only setting, which is spelled in the style of this content."""
+
+    @abstractmethod
+    def remove(self, setting: Setting[P]) -> Iterable[Edit]:
+        """Return the edits that remove a setting, and the sections that have no other keys."""
+
+    @abstractmethod
+    def list_name_spans(self, setting: Setting[P]) -> Iterable[tuple[int, int]]:
+        """Return the places that spell the name of a setting."""
+
+    def strip_quotes(self, written: str) -> str:
+        """Return a single value without the quotes of its format."""
+        return written
+
+    def _read_draft(self, text: str, scope: str) -> tuple[Self, Setting[P]]:
+        source = type(self)(text, self._replace_references)
+        (setting,) = source.settings.values()
+        setting.scope = scope
+        return source, setting
 
     def spell(self, setting: Setting[P]) -> str:
         """Return the value of a setting as it is written."""
@@ -139,11 +188,17 @@ class Outline(ABC, Generic[P]):
         return self.text.rfind("\r", start, at) + 1 or start
 
     def remove_lines(self, start: int, end: int) -> Edit:
-        """Return the edit that removes the lines of a place, with the line break before them."""
-        first = self.find_line_start(start)
-        if first:
-            first -= 2 if self.text.endswith("\r\n", 0, first) else 1
-        return Edit(first, self.find_line_end(end), "")
+        """Return the edit that removes the lines of a place, with one line break."""
+        start, end = self.find_line_start(start), self.find_line_end(end)
+        if line_break := LINE_END.match(self.text, end):
+            return Edit(start, line_break.end(), "")
+        # The last line has no line break, so the one that becomes the last loses its own.
+        return Edit(len(self.text[:start].removesuffix("\n").removesuffix("\r")), end, "")
+
+    def append_lines(self, lines: str) -> Edit:
+        """Return the edit that adds lines to a content without keys."""
+        end = len(self.text.rstrip("\r\n"))
+        return Edit(end, end, f"\n{lines}") if end else Edit(0, 0, f"{lines}\n")
 
     def apply(self, edits: Iterable[Edit]) -> str:
         """Return the edited content, with its own line ends. Edits of one position keep their order."""
@@ -156,7 +211,8 @@ class Outline(ABC, Generic[P]):
         return "".join([*pieces, self.text[at:]])
 
     def _add_document(self, parts: Sequence[P]) -> None:
-        scope, own = self._find_scope(parts), dict[str, Setting[P]]()
+        self.conditions.append([each for each in parts if relax(each.name) in _CONDITIONS])
+        scope, own = self._spell_scope(self.conditions[-1]), dict[str, Setting[P]]()
         for part in parts:
             name = split_item(part.name).list_name
             if name not in own:
@@ -168,8 +224,8 @@ class Outline(ABC, Generic[P]):
             self.settings[each.key] = each
         self.scopes.append(scope)
 
-    def _find_scope(self, parts: Sequence[P]) -> str:
-        conditions = [self.text[each.start : each.end] for each in parts if relax(each.name) in _CONDITIONS]
+    def _spell_scope(self, parts: Sequence[P]) -> str:
+        conditions = [self.text[each.start : each.end] for each in parts]
         scope = re.sub(r"""[\s"'\[\]]""", "", "&".join(conditions))
         if len(scope) > _SCOPE_CHARACTERS_MAX:
             raise Uncertain("one of its documents names too many profiles")

@@ -1,6 +1,7 @@
 """Reads a stored content by key."""
 
 import re
+from functools import partial
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
@@ -48,7 +49,7 @@ def read_outline(stored: StoredContent, format: str, name: str) -> Outline[Any]:
     if len(text) > CHARACTERS_MAX:
         raise Uncertain(f"{name} has more than {CHARACTERS_MAX:,} characters")
     try:
-        return _OUTLINES[format](text, REFERENCE.sub(to_number, text))
+        return _OUTLINES[format](text, partial(REFERENCE.sub, to_number))
     except (Malformed, Uncertain) as error:
         raise Uncertain(f"{name} cannot be read: {error}") from None
     except RecursionError:

@@ -1,4 +1,4 @@
-"""Writes settings of one YAML or JSON into another one, in the layout of the target."""
+"""Edits YAML and JSON in their own layout: writes settings of another content into them, and removes settings."""
 
 import json
 import re
@@ -12,25 +12,41 @@ from nacos_core.formats.tree import Node
 
 _DEFAULT_STEP: Final = "  "
 _rest_of_line = re.compile(r"[ \t]*+(?P<comma>,?)[ \t]*+(?:(?:#|//)[^\r\n]*+)?(?=[\r\n])")
+_next_comma = re.compile(r"\s*+(?P<comma>,)[ \t]*+")
 _is_bare_key = re.compile(r"[^\W\d][\w.\[\]-]*+").fullmatch
+
+
+class Step(NamedTuple):
+    """A key on the way to a value."""
+
+    section: Node
+    """The mapping in which it stands."""
+    key: Node
+    value: Node
 
 
 @dataclass(kw_only=True, eq=False)
 class TreePart(Part):
     """A key of a mapping with its value."""
 
-    path: tuple[Node, ...]
+    path: tuple[Step, ...]
     """The keys that lead to it, and its own."""
-    section: Node
-    """The mapping in which it stands."""
     section_name: str
-    outermost_key: Node
-    """Its own key, or that of the outermost section without other keys, which is removed with it."""
+
+    @property
+    def section(self) -> Node:
+        """The mapping in which it stands."""
+        return self.path[-1].section
 
     @property
     def key(self) -> Node:
         """Its own key."""
-        return self.path[-1]
+        return self.path[-1].key
+
+    @property
+    def node(self) -> Node:
+        """Its value."""
+        return self.path[-1].value
 
 
 class _Place(NamedTuple):
@@ -91,7 +107,9 @@ class TreeEditor:
         else:
             yield self._replace_with_items(first, new)
         for each in others:
-            yield self._remove(each, old.key)
+            if not each.section.is_flow and self._target.text[each.end : self._target.find_line_end(each.end)].strip():
+                raise Uncertain(f"{old.key}: one of its items has a comment, which would be lost")
+        yield from remove_parts(self._target, others)
 
     def _replace_value(self, old: TreePart, new: TreePart) -> Edit:
         indent = _find_indent(self._target, old.key)
@@ -102,7 +120,7 @@ class TreeEditor:
     def _replace_with_items(self, old: TreePart, new: Setting[TreePart]) -> Edit:
         """Replace a part of a list together with its key, because the source spells that list with other keys."""
         if old.section_name == new.name:
-            raise Uncertain(f"{new.key}: in the target, its items stand among other keys")
+            raise Uncertain(f"{new.key}: its items stand among other keys")
         indent, entries = _find_indent(self._target, old.key), []
         for part in new.parts:
             name = part.name.removeprefix(old.section_name).removeprefix(".")
@@ -111,18 +129,6 @@ class TreeEditor:
             entries.append(key + self._move(part, part.key.end, indent))
         return Edit(old.key_start, old.end, (", " if old.section.is_flow else f"\n{indent}").join(entries))
 
-    def _remove(self, part: TreePart, name: str) -> Edit:
-        """Remove a further part of a list."""
-        if not part.section.is_flow:
-            if self._target.text[part.end : self._target.find_line_end(part.end)].strip():
-                raise Uncertain(f"{name}: one of its items in the target has a comment, which would be lost")
-            return self._target.remove_lines(part.outermost_key.start, part.end)
-        siblings = part.section.children
-        number = siblings.index(part.key)
-        if number:  # with the comma before it
-            return Edit(siblings[number - 1].end, part.end, "")
-        return Edit(part.key_start, siblings[2].start if siblings[2:] else part.end, "")
-
     # --- new keys
 
     def _find_place(self, new: Setting[TreePart], part: TreePart) -> _Place:
@@ -130,17 +136,17 @@ class TreeEditor:
         roots = (root for root, scope in zip(self._roots, self._target.scopes, strict=True) if scope == new.scope)
         return max((self._descend(root, new.key, part.path) for root in roots), key=lambda each: each.depth)
 
-    def _descend(self, root: Node, name: str, path: tuple[Node, ...]) -> _Place:
+    def _descend(self, root: Node, name: str, path: tuple[Step, ...]) -> _Place:
         section = root
-        for depth, key in enumerate(path):
+        for depth, (_, key, _) in enumerate(path):
             value = self._index(section).get(key.text)
             if value is None:
                 return _Place(depth, section)
             is_section = not value.is_alias and (value.kind == "mapping" or value.is_omitted)
-            if not is_section and key is not path[-1]:
-                raise Uncertain(f"{name}: in the target, {key.text} is a value or an alias, and no section")
+            if not is_section and key is not path[-1].key:
+                raise Uncertain(f"{name}: {key.text} is a value or an alias, and no section")
             section = value
-        raise Uncertain(f"{name}: the target has a section with this name")
+        raise Uncertain(f"{name}: the content has a section with this name")
 
     def _add_lines(self, place: _Place, parts: list[TreePart]) -> Iterator[Edit]:
         section, step = place.section, self._find_step()
@@ -179,12 +185,12 @@ class TreeEditor:
         """Return parts of the source with their sections, from a depth on."""
         by_key: dict[str, list[TreePart]] = {}
         for each in parts:
-            by_key.setdefault(each.path[depth].text, []).append(each)
+            by_key.setdefault(each.path[depth].key.text, []).append(each)
         entries = (layout.line_start + self._write_entry(group, depth, layout) for group in by_key.values())
         return layout.separator.join(entries)
 
     def _write_entry(self, parts: list[TreePart], depth: int, layout: _Layout) -> str:
-        key = parts[0].path[depth]
+        key = parts[0].path[depth].key
         if any(len(each.path) == depth + 1 for each in parts):
             return self._move(parts[0], key.start, layout.indent or "")
         name, inner = self._source.text[key.start : key.end], self._write(parts, depth + 1, layout.deepen())
@@ -195,6 +201,48 @@ class TreeEditor:
         first, *lines = LINE_END.split(self._source.text[start : part.end])
         own = _find_indent(self._source, part.key) if lines else ""
         return "\n".join([first, *(indent + each.removeprefix(own) if each else "" for each in lines)])
+
+
+def remove_parts(outline: Outline[TreePart], parts: Sequence[TreePart]) -> Iterator[Edit]:
+    """Yield the edits that remove parts. Sections without other keys go too: Spring reads an empty one as a value."""
+    removed: dict[Node, set[Node]] = {}
+    """The keys that go, by their mappings."""
+    for part in parts:
+        for step in reversed(part.path):
+            keys = removed.setdefault(step.section, set())
+            keys.add(step.key)
+            if len(keys) < len(step.section.pairs):
+                break
+    emptied = {section for section, keys in removed.items() if len(keys) == len(section.pairs)}
+    for section, keys in removed.items():
+        if section.is_flow:
+            yield from _remove_in_brackets(outline, section, keys)
+            continue
+        for key, value in section.pairs:
+            if key in keys:  # of a section only its own line goes, so that comments above its keys stay
+                is_section = value in emptied and not value.is_flow
+                yield outline.remove_lines(key.start, key.end if is_section else value.end)
+
+
+def _remove_in_brackets(outline: Outline[TreePart], section: Node, keys: set[Node]) -> Iterator[Edit]:
+    """Remove pairs with their commas. Comments on other lines stay."""
+    text, pairs = outline.text, section.pairs
+    kept = [value for key, value in pairs if key not in keys]
+    for key, value in pairs:
+        if key in keys:
+            comma = _next_comma.match(text, value.end)
+            end = comma.end() if comma else value.end
+            is_own_line = not text[outline.find_line_start(key.start) : key.start].strip() and _rest_of_line.match(
+                text, end
+            )
+            yield outline.remove_lines(key.start, end) if is_own_line else Edit(key.start, end, "")
+    last_key, last_value = pairs[-1]
+    if kept and last_key in keys and not _next_comma.match(text, last_value.end):  # JSON allows no final comma
+        comma = _next_comma.match(text, kept[-1].end)
+        if comma is None:
+            raise Uncertain("a comment stands between a value and its comma")
+        is_before_comment = _rest_of_line.match(text, comma.end())
+        yield Edit(comma.start("comma"), comma.end("comma" if is_before_comment else 0), "")
 
 
 def _find_indent(outline: Outline[TreePart], node: Node) -> str:
