@@ -246,7 +246,7 @@ def use_tickets_as_tokens(patch: pytest.MonkeyPatch) -> None:
 
 
 def count_repeated_acquisitions(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, Locks.claim, "lock.count + (not is_copy)", "lock.count + 1")
+    rewrite(patch, Locks.claim, "lock.count if is_copy else lock.count + 1", "lock.count + 1")
 
 
 def keep_locks_of_closed_connections(patch: pytest.MonkeyPatch) -> None:

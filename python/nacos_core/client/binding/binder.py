@@ -324,22 +324,12 @@ class Binder:
         if isinstance(value, Single):
             return len(rest)
         if isinstance(value, Items):
-            items = (
-                count for count, each in enumerate(rest) if count and each.number is not None and each.is_bracketed
-            )
-            return next(items, len(rest))
-        if written == 1 or self._is_spring:
+            return _count_steps_before_item(rest)
+        # A dotted key of the content, such as ``a.b`` in YAML. Spring always splits it.
+        if written == 1 or self._is_spring or not _is_whole_key(entry, value):
             return 1
-        if isinstance(value, Record):
-            names = {relax(name) for field in value.fields for name in field.names}
-            is_empty = len(rest) == written and entry.source.value.plain == {}
-            has_field = len(rest) > written and relax(rest[written].name) in names
-            is_key = is_empty or has_field or relax(rest[1].name) not in names
-        else:
-            is_key = not isinstance(value, Entries) or len(rest) > written or entry.source.value.is_empty
-        if is_key:
-            self._remark(Note.KEY, entry.advance(written))
-        return written if is_key else 1
+        self._remark(Note.KEY, entry.advance(written))
+        return written
 
     def _make_key(self, entry: Entry, count: int, shape: Shape) -> object:
         steps = entry.rest[:count]
@@ -483,6 +473,28 @@ def _drop_replaced(entries: list[Entry]) -> list[Entry]:
     mappings = {each.document for each in entries if _is_in_mapping(each)} | {entries[-1].document}
     replaced = max((each.document for each in entries if each.document not in mappings), default=-1)
     return [each for each in entries if each.document > replaced]
+
+
+def _count_steps_before_item(steps: tuple[Step, ...]) -> int:
+    """Return the number of steps before the first ``[number]`` that follows a name."""
+    for count, each in enumerate(steps):
+        if count and each.is_bracketed and each.number is not None:
+            return count
+    return len(steps)
+
+
+def _is_whole_key(entry: Entry, value: Shape) -> bool:
+    """Return whether the dotted key of an entry is one key of a mapping, and does not reach into its value."""
+    rest, count = entry.rest, entry.step.key_steps_count
+    has_more_steps = len(rest) > count
+    if isinstance(value, Entries):
+        return has_more_steps or entry.source.value.is_empty
+    if not isinstance(value, Record):
+        return True
+    names = {relax(name) for field in value.fields for name in field.names}
+    if relax(rest[1].name) not in names:  # split at its first dot, it would name no field
+        return True
+    return relax(rest[count].name) in names if has_more_steps else entry.source.value.plain == {}
 
 
 def _is_null(entries: list[Entry]) -> bool:

@@ -11,7 +11,7 @@ from nacos_core.features.config.versions import Version, read_version
 from nacos_core.features.review.edits import Edit, find_edits, find_value_edit, read_value
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.changes import ValueChange
-from nacos_core.features.values.state import Values, reference_of
+from nacos_core.features.values.state import Value, Values, reference_of
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
@@ -86,15 +86,23 @@ def _build(item: Item, before: Version | None, after: Version | None, release: s
 
 
 def _read_value(state: "StateMachine", change: Change, item: Item) -> Edit | None:
-    name = item.key[::2]
-    base = next((each.base for each in change.record.values if (each.namespace, each.name) == name), 0)
-    values, reference = state[Values], reference_of(*name)
+    namespace, _, name = item.key
+    values, reference = state[Values], reference_of(namespace, name)
+    base = next((each.base for each in change.record.values if (each.namespace, each.name) == (namespace, name)), 0)
     value = values.find_by_revision(reference, base or change.record.apply_number) or values.remembered(reference)
-    tried = change.rollout.tried_values if change.rollout else ()
-    wanted = next((each for each in tried if (each.namespace, each.name) == name), None)
-    if value is not None and (made := value.find_version(change.record.apply_number)):
-        wanted = ValueChange(*name, made.text, value.is_secret, made.shared_with, base)
-    before = read_value(value, base)
-    if wanted is None or (base and before is None) or (value and value.is_secret and not wanted.is_secret):
+    before, wanted = read_value(value, base), _find_value_change(change, item, value, base)
+    if wanted is None or (base and before is None):  # one of the two versions is no longer kept
+        return None
+    if value is not None and value.is_secret and not wanted.is_secret:  # the difference would show a text of a secret
         return None
     return find_value_edit(before, wanted)
+
+
+def _find_value_change(change: Change, item: Item, value: Value | None, base: int) -> ValueChange | None:
+    """Return what a change has made of a value, or what its rollout has tried before it ended without effect."""
+    namespace, _, name = item.key
+    made = None if value is None else value.find_version(change.record.apply_number)
+    if value is not None and made is not None:
+        return ValueChange(namespace, name, made.text, value.is_secret, made.shared_with, base)
+    tried = change.rollout.tried_values if change.rollout else ()
+    return next((each for each in tried if (each.namespace, each.name) == (namespace, name)), None)

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_store.records import Record
+from nacos_core.features.change_store.records import InstanceItems, Record
 from nacos_core.features.changes.model import Item, operation_of
 from nacos_core.features.naming.instance_log import read_edits
 from nacos_core.features.review.state import Request
@@ -21,11 +21,8 @@ def key_of(event: "HistoryEvent") -> Key:
 
 def find_items(record: Record, request: Request | None, events: "Iterable[HistoryEvent]") -> Iterator[Item]:
     """Yield the items of a change. ``events`` are those of its own that the history still has, the newest first."""
-    if (instances := record.instances) is not None:
-        if not (edits := read_edits(instances)):  # a minimum for "nearest first"
-            yield Item("instance", instances.service, "U")
-        for each in edits:
-            yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
+    if record.instances is not None:
+        yield from _read_instances(record.instances)
     elif record.apply_number:
         yield from _read_set(record, "")
     elif record.rollout_number:
@@ -35,10 +32,25 @@ def find_items(record: Record, request: Request | None, events: "Iterable[Histor
     elif record.bulk_number:  # they can be too many for a list
         yield from (_read_event(each) for each in events if each.gray is None)
     else:
-        items = [_read_event(each) for each in events][::-1]
-        # A gray release that ends with a promotion or a removal is no item, also once the other event has expired.
-        is_whole = len(items) >= sum(last - first + 1 for first, last in record.ranges)
-        yield from [each for each in items if not each.release] or (items if is_whole else [])
+        yield from _read_plain(record, events)
+
+
+def _read_instances(instances: InstanceItems) -> Iterator[Item]:
+    edits = read_edits(instances)
+    if not edits:  # it has set the minimum for "nearest first"
+        yield Item("instance", instances.service, "U")
+    for each in edits:
+        yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
+
+
+def _read_plain(record: Record, events: "Iterable[HistoryEvent]") -> list[Item]:
+    """Return the items of a change that only its events describe."""
+    items = [_read_event(each) for each in events][::-1]
+    # A gray release that ends with its promotion or a removal is no item, also once the other event has expired.
+    if formal := [each for each in items if not each.release]:
+        return formal
+    is_whole = len(items) >= sum(last - first + 1 for first, last in record.ranges)
+    return items if is_whole else []
 
 
 def _read_event(event: "HistoryEvent") -> Item:

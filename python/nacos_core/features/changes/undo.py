@@ -23,7 +23,7 @@ from nacos_core.replication.commands import Command
 from nacos_core.results.changes import Code
 
 if TYPE_CHECKING:
-    from nacos_core._core import HistoryEvent
+    from nacos_core._core import GrayView, HistoryEvent
     from nacos_core.common.names import Key
     from nacos_core.replication.state_machine import StateMachine
 
@@ -141,17 +141,25 @@ class Undo:
         if self._expired or not self._has_all_events():
             raise Obstacle("expired", change, "its history has expired")
         (event,), release = self._events[item.key], find_release(self._configs, item.key, item.release)
-        now = release and (revision_of(release.config), (release.name, release.priority, release.kind, release.rule))
-        is_same = now == (None if item.operation == "D" else (revision_of(event.updated), event.gray))
+        is_same = release is None if item.operation == "D" else _is_result_of(event, release)
         self.check_outdated([] if is_same else [f"the gray release {item.release} of {'/'.join(item.key)}"])
         if item.operation == "I":
             return RemoveGray(*item.key, item.release, self._user, self._ip, self._message)
-        # An event has the rule after its change.
-        earlier = event if item.operation == "D" else self._configs.history_event_before(*item.key, event.id)
-        is_adjacent = earlier is event or (earlier and revision_of(earlier.updated) == revision_of(event.config))
-        if earlier is None or earlier.gray is None or not is_adjacent:
-            raise Obstacle("expired", change, "its history has expired")
-        old, (name, priority, kind, rule) = event.config, earlier.gray
+        return self._publish_again(item, event, release)
+
+    def _find_former_terms(self, item: Item, event: "HistoryEvent") -> tuple[str, int, str, str]:
+        """Return name, priority, kind and rule of a gray release before an event."""
+        if item.operation == "D" and event.gray is not None:
+            return event.gray
+        # Any other event has the terms after its change, so the former ones are in the event just before it.
+        earlier = self._configs.history_event_before(*item.key, event.id)
+        if earlier is None or earlier.gray is None or revision_of(earlier.updated) != revision_of(event.config):
+            raise Obstacle("expired", self._change, "its history has expired")
+        return earlier.gray
+
+    def _publish_again(self, item: Item, event: "HistoryEvent", release: "GrayView | None") -> PublishGray:
+        """Return the command that replaces the present release by the one before an event."""
+        old, (name, priority, kind, rule) = event.config, self._find_former_terms(item, event)
         return (PublishGrayTemplate if old.values else PublishGray)(
             *item.key,
             name,
@@ -180,3 +188,11 @@ class Undo:
         command = RestoreInstances(self._user, self._message, number, items.service, edits)
         self.check_outdated(list(command.find_outdated(naming)))
         return command
+
+
+def _is_result_of(event: "HistoryEvent", release: "GrayView | None") -> bool:
+    """Return whether a gray release has the content and the terms that an event has given it."""
+    if release is None:
+        return False
+    terms = release.name, release.priority, release.kind, release.rule
+    return revision_of(release.config) == revision_of(event.updated) and terms == event.gray

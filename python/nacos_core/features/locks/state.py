@@ -167,17 +167,16 @@ class Locks:
         lock = self._settle(name, now_ms)
         request = f"+{request_id}" if request_id else _FROM_QUEUE if is_retry and wait_ms else ""
         if isinstance(lock, ClaimedLock) and lock.claimant.identity == claimant.identity:
-            # Without an id, a client repeats a request only over a new connection. Its threads may share a name.
-            is_copy = request == lock.last_request != "" and (bool(request_id) or claimant.link != lock.claimant.link)
+            is_copy = _is_copy(lock, claimant, request, has_id=bool(request_id))
             if is_copy or lock.kind == REENTRANT:
-                count, expires_ms = lock.count + (not is_copy), max(lock.expires_ms, now_ms + held_ms)
+                count = lock.count if is_copy else lock.count + 1
+                expires_ms = max(lock.expires_ms, now_ms + held_ms)
                 self._hold(replace(_join(lock, claimant), count=count, expires_ms=expires_ms, last_request=request))
                 return LockResult("done", lock.token, count)
             if lock.kind == NON_REENTRANT:
                 self._hold(replace(lock, last_request=""))  # its next retry is no copy
                 return LockResult("own")
-        queue = self._queues.get(name, {})
-        ticket = queue.get(claimant.identity)
+        ticket = self._queues.get(name, {}).get(claimant.identity)
         if lock is None and ticket == self._turns.get(name):
             self._make_room(now_ms)
             if ticket is not None:
@@ -196,6 +195,12 @@ class Locks:
             return LockResult("done", index, 1)
         if not wait_ms:
             return LockResult("taken")
+        return self._wait(name, claimant, index, now_ms, wait_ms)
+
+    def _wait(self, name: Name, claimant: Claimant, index: int, now_ms: int, wait_ms: int) -> LockResult:
+        """Put a claimant into the queue of a lock. One that waits already keeps its place."""
+        queue = self._queues.get(name, {})
+        ticket = queue.get(claimant.identity)
         if ticket is not None:
             self._queue(replace(self._waiters[ticket], claimant=claimant, until_ms=now_ms + wait_ms))
             return LockResult("waiting", position=list(queue.values()).index(ticket))
@@ -425,6 +430,14 @@ def _links_of(record: Lock | Waiter) -> tuple[Link, ...]:
     if not isinstance(record, ClaimedLock | Waiter) or record.claimant.link is None:
         return ()
     return *(record.earlier_links if isinstance(record, ClaimedLock) else ()), record.claimant.link
+
+
+def _is_copy(lock: ClaimedLock, claimant: Claimant, request: str, *, has_id: bool) -> bool:
+    """Return whether the holder of a lock only repeats its last request."""
+    if not request or request != lock.last_request:
+        return False
+    # Without an id, a client repeats a request only over a new connection. Its threads may share a name.
+    return has_id or claimant.link != lock.claimant.link
 
 
 def _join(lock: ClaimedLock, claimant: Claimant) -> ClaimedLock:

@@ -332,24 +332,19 @@ class Reviews:
         size = sum(map(len, commands)) + sum(each.bytes_count for each in request.edits)
         request = msgspec.structs.replace(request, commands=commands, bytes_count=size)
         stored = [*(each for each in self._requests.values() if each.id != request.id), request]
-        pending = [each for each in stored if each.stage in PENDING]
-        own_count = sum(each.author == request.author for each in pending)
-        if len(pending) > PENDING_COUNT_MAX or own_count > PENDING_PER_AUTHOR_COUNT_MAX:
-            limits = f"at most {PENDING_PER_AUTHOR_COUNT_MAX} of one author, and {PENDING_COUNT_MAX} in all"
-            raise CommandRefused(f"too many requests are pending ({limits}): decide or withdraw some")
-        room = REQUESTS_BYTES_MAX - sum(each.bytes_count for each in pending)
-        if room < 0:
-            size_text = f"{REQUESTS_BYTES_MAX // 1024**2} MiB"
-            raise CommandRefused(f"the pending requests would exceed {size_text}: decide or withdraw some")
+        room_bytes = _check_pending([each for each in stored if each.stage in PENDING], request.author)
         self._requests[request.id], self.last_id = request, max(self.last_id, request.id)
-        closed = sorted((each for each in stored if each.stage not in PENDING), key=lambda it: (-it.changed_ms, -it.id))
-        for number, each in enumerate(closed):
-            room -= each.bytes_count
-            if room < 0 or number >= CLOSED_COUNT_MAX:
-                del self._requests[each.id]
+        self._evict_closed(room_bytes)
         self._record(request)
         self._note_change()
         return request
+
+    def _evict_closed(self, room_bytes: int) -> None:
+        """Keep only the latest closed requests that fit."""
+        for number, each in enumerate(reversed(self.closed())):
+            room_bytes -= each.bytes_count
+            if room_bytes < 0 or number >= CLOSED_COUNT_MAX:
+                del self._requests[each.id]
 
     def _record(self, request: Request) -> None:
         """Give the change of a request its state. A rollout that the approval has started has set its own."""
@@ -426,6 +421,19 @@ class Reviews:
                 if command.namespace in each.namespaces:
                     self.delete(each.id)
         return outcome
+
+
+def _check_pending(pending: list[Request], author: str) -> int:
+    """Return the bytes that these requests leave for closed ones. Raise ``CommandRefused`` if they exceed a limit."""
+    own_count = len([each for each in pending if each.author == author])
+    if len(pending) > PENDING_COUNT_MAX or own_count > PENDING_PER_AUTHOR_COUNT_MAX:
+        limits = f"at most {PENDING_PER_AUTHOR_COUNT_MAX} of one author, and {PENDING_COUNT_MAX} in all"
+        raise CommandRefused(f"too many requests are pending ({limits}): decide or withdraw some")
+    room_bytes = REQUESTS_BYTES_MAX - sum(each.bytes_count for each in pending)
+    if room_bytes < 0:
+        size_text = f"{REQUESTS_BYTES_MAX // 1024**2} MiB"
+        raise CommandRefused(f"the pending requests would exceed {size_text}: decide or withdraw some")
+    return room_bytes
 
 
 def _differs(stored: Edit, present: Edit) -> bool:

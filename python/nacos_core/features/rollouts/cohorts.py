@@ -53,20 +53,37 @@ def find_cohorts(
 
     cohorts: list[Cohort] = []
     for config, clients in listeners.items():
-        ips, sizes = defaultdict[Key, set[str]](set), Counter[Key]()
-        for ip, application in sorted(set(clients)):
-            own = [each for place in (ip, *other_ips[ip]) for each in ports.get(place, {}).items()]
-            if application and not own:
-                own = [((config[0], "", application), {0})]
-            for service, numbers in [each for each in own if ip not in ips[each[0]]]:
-                ips[service].add(ip)
-                sizes[service] += len(numbers)
+        services = _find_services(config, clients, ports, other_ips)
         # One instance of a larger service probably only shares its machine with the listener.
-        services = [each for each in ips if sizes[each] > 1 or addresses_counts[each] <= 1]
-        cohorts += _drop_twins(Cohort(config, each, tuple(sorted(ips[each])), sizes[each]) for each in services)
+        cohorts += _drop_twins(each for key, each in services.items() if each.size > 1 or addresses_counts[key] <= 1)
         if clients:
             cohorts.append(Cohort(config, None, tuple(sorted({ip for ip, _ in clients})), len(clients)))
     return cohorts
+
+
+def _find_services(
+    config: Key, clients: Iterable[Listener], ports: Ports, other_ips: Mapping[str, Sequence[str]]
+) -> dict[Key, Cohort]:
+    """Return a cohort for each service to which a listener of a configuration belongs."""
+    ips, sizes = defaultdict[Key, set[str]](set), Counter[Key]()
+    for ip, application in sorted(set(clients)):
+        counts = _count_instances(ports, (ip, *other_ips.get(ip, ())))
+        if application and not counts:
+            counts[config[0], "", application] = 1
+        for service, count in counts.items():
+            if ip not in ips[service]:  # another application at this address has counted these instances
+                ips[service].add(ip)
+                sizes[service] += count
+    return {each: Cohort(config, each, tuple(sorted(ips[each])), sizes[each]) for each in ips}
+
+
+def _count_instances(ports: Ports, ips: Iterable[str]) -> dict[Key, int]:
+    """Return the number of instances of each service at these addresses."""
+    counts: dict[Key, int] = {}
+    for ip in ips:
+        for service, numbers in ports.get(ip, {}).items():
+            counts[service] = counts.get(service, 0) + len(numbers)
+    return counts
 
 
 def _drop_twins(services: Iterable[Cohort]) -> Iterable[Cohort]:

@@ -183,14 +183,19 @@ class _Evaluation:
         if self._found.is_worse(is_due=is_due):
             has_settled = self._timers.has_settled("worse")
             return self._take_back(self._found.explain(is_due=is_due)) if has_settled else self._note()
+        return self._go_on(is_due=is_due, is_tried=is_tried, is_check_bad=bool(failure))
+
+    def _go_on(self, *, is_due: bool, is_tried: bool, is_check_bad: bool) -> AnyDecision | None:
+        """Decide about a step that has no reason to be taken back so far."""
         if self._rollout.is_cleared:
             is_unread = _are_checks_unread(self._evidence, self._timers)
-            return self._note() if failure or is_unread else _advance(self._rollout, self._survey, self._head)
+            return self._note() if is_check_bad or is_unread else _advance(self._rollout, self._survey, self._head)
+        is_running = self._rollout.phase == "running"
         if self._survey.unsettled:
-            return self._note(self._silence if self._rollout.phase == "running" else NO_REASON)
+            return self._note(self._silence if is_running else NO_REASON)
         if self._is_interruption_over():
             return self._repeat_after_interruption()
-        if self._rollout.phase == "running" and is_due and not failure:
+        if is_running and is_due and not is_check_bad:
             return self._await_files() if self._survey.trying else self._conclude(is_tried=is_tried)
         return self._note()
 

@@ -4,7 +4,7 @@ import hashlib
 import zlib
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Final
 
 import msgspec
@@ -193,24 +193,40 @@ def combine(
 ) -> Survey:
     """Return the survey of these reports. ``members`` has the addresses of all members; both are by member id."""
     silent = {each: address for each, address in members.items() if each not in reports}
-    found = reports.values()
+    united = _unite(reports.values())
     return Survey(
         members={each: report.incarnation for each, report in reports.items()},
-        addresses=_merge(found, healthy_counts),
+        addresses=_merge(reports.values(), united.aliases, healthy_counts),
         silent=silent,
         down=frozenset(down & silent.keys()),
         disturbed=frozenset(each for each, report in reports.items() if report.was_disturbed),
         unsettled=tuple(members.get(each, each) for each, report in reports.items() if report.is_unsettled),
-        aliases={pair for report in found for pair in report.aliases},
-        readers={ip for report in found for ip in report.readers},
-        deaths=sum((Counter(report.deaths) for report in found), Counter[str]()),
-        trying={ip for report in found for ip in report.trying},
-        applied={ip for report in found for ip in report.applied},
-        rejections={ip: reason for report in found for ip, reason in report.rejections.items()},
+        aliases=united.aliases,
+        readers=united.readers,
+        deaths=united.deaths,
+        trying=united.trying,
+        applied=united.applied,
+        rejections=united.rejections,
     )
 
 
-def _merge(reports: Collection[Report], healthy_counts: Mapping[str, int]) -> dict[str, Address]:
+def _unite(reports: Iterable[Report]) -> Report:
+    """Return one report with the events that all members have seen."""
+    deaths = Counter[str]()
+    united = Report(round=0, incarnation=0, addresses=[], deaths=deaths)
+    for each in reports:
+        deaths.update(each.deaths)
+        united.aliases |= each.aliases
+        united.readers |= each.readers
+        united.trying |= each.trying
+        united.applied |= each.applied
+        united.rejections |= each.rejections
+    return united
+
+
+def _merge(
+    reports: Iterable[Report], aliases: Iterable[tuple[str, str]], healthy_counts: Mapping[str, int]
+) -> dict[str, Address]:
     """Return the addresses of all members. ``reports`` has the order of ``Survey.members``."""
     merged: dict[str, Address] = {}
     for place, report in enumerate(reports):
@@ -219,11 +235,12 @@ def _merge(reports: Collection[Report], healthy_counts: Mapping[str, int]) -> di
             whole.listeners_count += each.listeners_count
             whole.current_count += each.current_count
             whole.connections += each.connections
-            whole.members |= bool(each.listeners_count) << place
+            if each.listeners_count:
+                whole.members |= 1 << place
             whole.healthy_count = healthy_counts.get(each.ip, 0)
             whole.has_broken_poll |= each.has_broken_poll
             whole.unjudged_count += each.unjudged_count
-    for ip, alias in {pair for report in reports for pair in report.aliases}:
+    for ip, alias in aliases:
         if ip in merged:
             merged[ip].healthy_count += healthy_counts.get(alias, 0)
     return merged

@@ -1,6 +1,7 @@
 """Plans and applies a folder (docs/reference/git.md)."""
 
 import shlex
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -16,7 +17,7 @@ from nacos_core.client.administration.folders.describing import describe_plan
 from nacos_core.client.administration.folders.drift import Drift
 from nacos_core.client.administration.folders.line_ends import to_lf
 from nacos_core.client.administration.folders.open_changes import OpenChange
-from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan, Step, query_of
+from nacos_core.client.administration.folders.plan import APPLY_PATH, Current, Plan, Step, query_of
 from nacos_core.client.administration.folders.values import ValueStep
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, ask, encode, name_override
@@ -301,18 +302,10 @@ def _build_set(found: Plan) -> dict[str, Any]:
 
 async def _apply_one_by_one(message: str, server: Server, found: Plan) -> None:
     """Compare the server with the plan once more, then write until the first failure. Removals come last."""
-    read = found.unchanged | {step.key: step.old for step in found.steps}
-    for namespace in sorted({key[0] for key in read}):
-        now = await config_plan.read_configs(server, {key: "" for key in read if key[0] == namespace})
-        for key, old in read.items():
-            if key[0] == namespace and (old and old.config) != (now[key].config if key in now else None):
-                raise ConfigRefused(f"nothing was applied, because this has changed since it was read: {'/'.join(key)}")
+    await _check_unchanged(server, found)
     for namespace in found.new_namespaces:
         await server.create_namespace(Namespace(namespace, namespace))
-    # A value must exist before its users, and can be removed only after them.
-    steps: list[Step | ValueStep] = [each for each in found.values.steps if each.new is not None]
-    steps += sorted(found.steps, key=lambda step: step.new is None)
-    steps += [each for each in found.values.steps if each.new is None]
+    steps = _order_steps(found)
     for number, step in enumerate(steps):
         try:
             await _write_step(message, server, step)
@@ -321,6 +314,25 @@ async def _apply_one_by_one(message: str, server: Server, found: Plan) -> None:
                 warn(f"done: {each.action} {each.name}")
             text = f"stopped at {step.name}, after {number} of {len(steps)} changes: {error}"
             raise (OutcomeUnknown if isinstance(error, OutcomeUnknown) else ConfigRefused)(text) from None
+
+
+async def _check_unchanged(server: Server, found: Plan) -> None:
+    """Raise ``ConfigRefused`` if a configuration is no longer as the plan has read it."""
+    by_namespace = defaultdict[str, dict[Key, Current | None]](dict)
+    for key, old in (found.unchanged | {step.key: step.old for step in found.steps}).items():
+        by_namespace[key[0]][key] = old
+    for _, read in sorted(by_namespace.items()):
+        now = await config_plan.read_configs(server, dict.fromkeys(read, ""))
+        for key, old in read.items():
+            if (old and old.config) != (now[key].config if key in now else None):
+                raise ConfigRefused(f"nothing was applied, because this has changed since it was read: {'/'.join(key)}")
+
+
+def _order_steps(found: Plan) -> list[Step | ValueStep]:
+    """Return all steps. A value must exist before its users, and can be removed only after them."""
+    steps: list[Step | ValueStep] = [each for each in found.values.steps if each.new is not None]
+    steps += sorted(found.steps, key=lambda step: step.new is None)
+    return steps + [each for each in found.values.steps if each.new is None]
 
 
 async def _write_step(message: str, server: Server, step: Step | ValueStep) -> None:

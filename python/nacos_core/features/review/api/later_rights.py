@@ -59,16 +59,28 @@ def _is_checkable(context: "Context", user: str) -> bool:
     return context.authenticator is not None and not user.startswith((f"{OIDC} ", f"{LDAP} "))
 
 
+def _creates_namespace(context: "Context", request: Request) -> bool:
+    for command in context.state[Reviews].decode(request):
+        if any(isinstance(each, CreateNamespace) for each in walk(command, context.state)):
+            return True
+    return False
+
+
+def _may_reach_templates(context: "Context", request: Request) -> bool:
+    """Return whether the values of a request have users, or can get some before its rollout ends."""
+    for command in context.state[Reviews].decode(request):
+        if any(each.kind == "rollout" for each in find_resources(command, context.state)):
+            return True
+    return any(each.action == "value.fill" for each in request.edits)
+
+
 def _may_make(context: "Context", request: Request) -> bool:
     user, state = request.author, context.state
     if any(each.user == user and each.is_expired(context.wall_clock()) for each in state[Accounts].tokens):
         return False
-    parts = (part for each in state[Reviews].decode(request) for part in walk(each, state))
-    if not state[Accounts].is_administrator(user) and any(isinstance(each, CreateNamespace) for each in parts):
+    if not state[Accounts].is_administrator(user) and _creates_namespace(context, request):
         return False
-    resources = (it for each in state[Reviews].decode(request) for it in find_resources(each, state))
-    # As in ``check_change`` and ``ReferenceGuard``: the value has users, or can get some before the rollout ends.
-    if any(each.action == "value.fill" for each in request.edits) or any(each.kind == "rollout" for each in resources):
+    if _may_reach_templates(context, request):  # as in ``check_change`` and ``ReferenceGuard``
         for each in filter(_makes_secret, request.edits):
             if context.hub.access.denial_reason(user, "u", "value", *each.permission_key):
                 return False
