@@ -110,6 +110,8 @@ def test_present_value_changes_no_byte(edits):
         ("yaml", "a: 1", [("b\nc", "2")], "printable"),
         ("yaml", "a: 1", [("a", "2"), ("a", None)], "more than once"),
         ("yaml", "a: 1", [(f"k{number}", "1") for number in range(EDITS_COUNT_MAX + 1)], "1 to 100 keys"),
+        ("json", '{"a": 1}', [("a", None)], "no key would be left"),
+        ("yaml", "spring.profiles: x\na: 1", [("spring.profiles@x", "y")], "selects the profiles"),
         ("yaml", "a: [", [("a", "1")], "cannot be read"),
         ("properties", "a=1\nb=1\na=2", [("a", None)], "more than once"),
         ("properties", "a=1", [("a", "[]", "json")], "no empty list"),

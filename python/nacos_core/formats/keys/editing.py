@@ -9,7 +9,7 @@ from nacos_core.common.suggestions import most_similar
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
 from nacos_core.formats.keys.given import read_given
-from nacos_core.formats.keys.names import relax, split_item
+from nacos_core.formats.keys.names import is_condition, relax, split_item
 from nacos_core.formats.keys.outline import Edit, Setting, Uncertain
 from nacos_core.formats.keys.reading import BOM
 from nacos_core.formats.keys.spelling import spell_json
@@ -51,6 +51,8 @@ def edit_keys(content: KeyedContent, edits: Sequence[KeyEdit]) -> Edited:
     for each, text in given:
         if each.key not in present:
             editor.put([(each, text)])
+    if not editor.content.settings:  # Spring Cloud Alibaba fails on `{}`, and servers take no blank content
+        raise Uncertain("no key would be left: remove the configuration instead")
     changed = [each.key for each in edits if editor.content.differs(content, each.key)]
     return Edited(editor.content, changed, editor.warnings)
 
@@ -62,6 +64,8 @@ def check_edits(edits: Sequence[KeyEdit]) -> None:
     for key, count in Counter(each.key for each in edits).items():
         if not 0 < len(key) <= KEY_CHARACTERS_MAX or not key.isprintable():
             raise Uncertain(f"a key has 1 to {KEY_CHARACTERS_MAX} printable characters")
+        if is_condition(key.partition("@")[0]):
+            raise Uncertain(f"{key} selects the profiles for all keys of its document: edit the text instead")
         if count > 1:
             raise Uncertain(f"the change names {key} more than once")
 

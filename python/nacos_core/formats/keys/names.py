@@ -4,6 +4,7 @@ import re
 from typing import Final, NamedTuple
 
 _SECTIONS_COUNT_MAX: Final = 32
+_CONDITIONS: Final = ("spring.profiles", "spring.config.activate.onprofile", "spring.config.activate.oncloudplatform")
 _level = re.compile(r"(?:[^.\[]++|\[[^\]]*+]?)++")
 _index = re.compile(r"\[\d*]")
 
@@ -41,6 +42,11 @@ def split_outside_brackets(name: str) -> list[str]:
 def relax(name: str) -> str:
     """Return the form in which Spring takes ``max-size`` for ``maxSize``, and an item for a part of its list."""
     return split_item(name).list_name.replace("-", "").replace("_", "").lower()
+
+
+def is_condition(name: str) -> bool:
+    """Return whether a key selects the profiles for which its document counts."""
+    return relax(name) in _CONDITIONS
 
 
 def list_sections(name: str) -> list[str]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, TypeVar
 
 from nacos_core.errors import ConfigRefused
-from nacos_core.formats.keys.names import relax, split_item
+from nacos_core.formats.keys.names import is_condition, split_item
 from nacos_core.results.keys import KeyType
 
 if TYPE_CHECKING:
@@ -17,7 +17,6 @@ LINE_END: Final = re.compile(r"\r\n|\r|\n")
 REPEATED: Final = "it is set more than once"
 _REST_OF_LINE: Final = re.compile(r"[^\r\n]*+")
 _SCOPE_CHARACTERS_MAX: Final = 256
-_CONDITIONS: Final = ("spring.profiles", "spring.config.activate.onprofile", "spring.config.activate.oncloudplatform")
 
 
 class Uncertain(ConfigRefused):
@@ -211,7 +210,7 @@ class Outline(ABC, Generic[P]):
         return "".join([*pieces, self.text[at:]])
 
     def _add_document(self, parts: Sequence[P]) -> None:
-        self.conditions.append([each for each in parts if relax(each.name) in _CONDITIONS])
+        self.conditions.append([each for each in parts if is_condition(each.name)])
         scope, own = self._spell_scope(self.conditions[-1]), dict[str, Setting[P]]()
         for part in parts:
             name = split_item(part.name).list_name
