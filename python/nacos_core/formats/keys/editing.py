@@ -51,8 +51,8 @@ def edit_keys(content: KeyedContent, edits: Sequence[KeyEdit]) -> Edited:
     for each, text in given:
         if each.key not in present:
             editor.put([(each, text)])
-    if not editor.content.settings:  # Spring Cloud Alibaba fails on `{}`, and servers take no blank content
-        raise Uncertain("no key would be left: remove the configuration instead")
+    if _is_empty(editor.content):
+        raise Uncertain("no value would be left: remove the configuration instead")
     changed = [each.key for each in edits if editor.content.differs(content, each.key)]
     return Edited(editor.content, changed, editor.warnings)
 
@@ -68,6 +68,14 @@ def check_edits(edits: Sequence[KeyEdit]) -> None:
             raise Uncertain(f"{key} selects the profiles for all keys of its document: edit the text instead")
         if count > 1:
             raise Uncertain(f"the change names {key} more than once")
+
+
+def _is_empty(content: KeyedContent) -> bool:
+    """Servers take no blank content, and Spring Cloud Alibaba fails on JSON that has only empty collections."""
+    if content.format != "json":
+        return not content.settings
+    singles = (single for each in content.settings.values() for single in each.values.values())
+    return all(each.type in ("list", "section") for each in singles)
 
 
 class _Editor:
