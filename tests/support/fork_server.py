@@ -35,6 +35,7 @@ LIBRARIES = (
 FOLDERS = (
     "client",
     "consensus",
+    "domain",
     "features",
     "migration",
     "node",
