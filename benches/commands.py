@@ -99,8 +99,9 @@ def measure(installations: list[Installation], rounds_count: int) -> dict[tuple[
     """Return the times of each command and installation. The first round only fills the caches."""
     found: dict[tuple[str, Installation], list[Times]] = {}
     for number in range(rounds_count + 1):
+        in_turn = installations if number % 2 else installations[::-1]
         for command in COMMANDS:
-            for installation in installations if number % 2 else reversed(installations):
+            for installation in in_turn:
                 times = installation.run(command, number)
                 if number:
                     found.setdefault((command, installation), []).append(times)

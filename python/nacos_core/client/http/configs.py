@@ -216,7 +216,8 @@ class ConfigRoutes:
     ) -> Any:
         """Send a request with the API of 3.x, then of 1.x. Keep using the version that the server understood."""
         text = ""
-        for dialect in (V1,) if self._admin.dialect is V1 else (self._admin.dialect, V1):
+        dialects = [V1] if self._admin.dialect is V1 else [self._admin.dialect, V1]
+        for dialect in dialects:
             route: Route = getattr(dialect, operation)
             query = {**route.fixed, **_name_parameters(dialect, parameters), **self._name_namespace(dialect, operation)}
             try:

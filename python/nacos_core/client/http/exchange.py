@@ -4,7 +4,6 @@ httpx would do the same job, but it imports trio and rich wherever they are inst
 command.
 """
 
-import select
 import zlib
 from collections.abc import Callable
 from contextlib import suppress
@@ -17,6 +16,7 @@ from anyio.abc import ByteStream, SocketAttribute
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
+from nacos_core.system.platforms import PLATFORM
 
 _CHUNK_BYTES: Final = 64 * 1024
 _HEAD_BYTES_MAX: Final = 100 * 1024
@@ -119,20 +119,12 @@ class Connection:
         if anyio.current_time() - self._idle_since > _IDLE_SECONDS_MAX:
             return True
         descriptor = self._stream.extra(SocketAttribute.raw_socket).fileno()
-        return descriptor < 0 or _is_readable(descriptor)  # between two requests, only the end can arrive
+        return descriptor < 0 or PLATFORM.is_readable(descriptor)  # between two requests, only the end can arrive
 
     async def aclose(self) -> None:
         """Close the connection, also in a cancelled task."""
         with anyio.CancelScope(shield=True), suppress(*_STREAM_ERRORS):
             await self._stream.aclose()
-
-
-def _is_readable(descriptor: int) -> bool:
-    if not hasattr(select, "poll"):
-        return bool(select.select([descriptor], [], [], 0)[0])
-    poll = select.poll()  # select refuses descriptors from 1024 on
-    poll.register(descriptor, select.POLLIN)
-    return bool(poll.poll(0))
 
 
 class Response:
