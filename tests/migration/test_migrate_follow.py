@@ -11,7 +11,7 @@ import pytest
 from migration.test_migrate import new, node, old, other_server, server  # noqa: F401 - fixtures
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Namespace
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.http.api import AdminApi
 from nacos_core.migration import follow, registry_bridge
@@ -144,13 +144,13 @@ def test_configurations_follow_in_both_directions(pair: Pair, monkeypatch: pytes
 
         pair.old.publish("c")
         bridge.sync()
-        pages = Server.pages
+        pages = AnyServer.pages
 
-        async def lose_pages(server: Server, *arguments: Any) -> AsyncIterator[Any]:
+        async def lose_pages(server: AnyServer, *arguments: Any) -> AsyncIterator[Any]:
             async for each in pages(server, *arguments):
                 yield each if server.is_own else []
 
-        monkeypatch.setattr(Server, "pages", lose_pages)
+        monkeypatch.setattr(AnyServer, "pages", lose_pages)
         bridge.sync()
         assert pair.text("c") == ("1", "1"), "the list was incomplete"
 
@@ -183,16 +183,16 @@ def test_many_lost_configurations_stay_on_the_other_server(pair: Pair, monkeypat
 
 
 def test_refusals_do_not_stop_the_bridge(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    namespaces = Server.namespaces
+    namespaces = AnyServer.namespaces
 
-    async def add_invalid(server: Server, **options: bool) -> list[Namespace]:
+    async def add_invalid(server: AnyServer, **options: bool) -> list[Namespace]:
         return await namespaces(server, **options) + [Namespace("not valid!", "invalid")] * (not server.is_own)
 
     def refuse_first(_: str, parameters: Any) -> None:
         if parameters.get("port") == "1":
             raise ServerRefused("invalid", 400)
 
-    monkeypatch.setattr(Server, "namespaces", add_invalid)
+    monkeypatch.setattr(AnyServer, "namespaces", add_invalid)
     intercept(monkeypatch, pair.new, refuse_first)
     for port in (1, 2):
         pair.old.instance("POST", port, "web")

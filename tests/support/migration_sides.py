@@ -141,13 +141,13 @@ def treat_as_nacos(monkeypatch: pytest.MonkeyPatch, url: str, version: int = 3, 
     probe, list_all, load_quotas = servers._probe, resources._Nacos._list, configs.load_quotas
     address = parse_servers(url)
 
-    async def disguise(admin: AdminApi) -> servers.Server:
-        return servers.Server(admin, version, **more) if admin.servers == address else await probe(admin)
+    async def disguise(admin: AdminApi) -> servers.AnyServer:
+        return servers.AnyServer(admin, version, **more) if admin.servers == address else await probe(admin)
 
     async def list_without_neutral_agents(reader: Any, path: str, **query: str) -> Any:
         return [] if path == "agents/list" else await list_all(reader, path, **query)
 
-    async def load_without_cluster(server: servers.Server, namespaces: list[str]) -> Any:
+    async def load_without_cluster(server: servers.AnyServer, namespaces: list[str]) -> Any:
         """Leave out the empty tenant of version 1, for which a node returns the quota of the cluster."""
         return await load_quotas(server, [each for each in namespaces if server.version == 3 or each != "public"])
 

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core.client.any_server.model import UNTOLD, Accounts, Item, digest_of
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import READER_ROLE
 from nacos_core.domain.accounts import ADMINISTRATOR
@@ -28,7 +28,7 @@ class AccountCopier:
     def __init__(
         self,
         source: Source,
-        target: Server,
+        target: AnyServer,
         ledger: Ledger,
         random_bytes: Callable[[int], bytes],
         *,

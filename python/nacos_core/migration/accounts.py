@@ -3,14 +3,14 @@
 from typing import Final
 
 from nacos_core.client.any_server.model import Accounts
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 
 _AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
 _PAGE_COUNT: Final = 100
 
 
-def _path(server: Server, kind: str) -> str:
+def _path(server: AnyServer, kind: str) -> str:
     return f"{_AUTH[3]}/{kind}" if server.version == 3 else f"{_AUTH[1]}/{kind}s"
 
 
@@ -19,7 +19,7 @@ def normalize_resource(resource: str) -> str:
     return f"public{resource}" if resource.startswith(":") else resource
 
 
-async def load_accounts(server: Server) -> Accounts:
+async def load_accounts(server: AnyServer) -> Accounts:
     """Return users, roles and permissions. Nacos lists password hashes to its administrator; nacos-core does not."""
     accounts = Accounts({}, [], [], has_all_users=True)
     end = "/list" if server.version == 3 else ""
@@ -40,18 +40,18 @@ def _read_hash(user: dict[str, object]) -> str:
     return stored if is_bcrypt(stored) else ""
 
 
-async def create_user(server: Server, user: str, password: str, password_hash: str) -> None:
+async def create_user(server: AnyServer, user: str, password: str, password_hash: str) -> None:
     """Create a user with a password, or with the hash of one, which only nacos-core accepts."""
     form = {"username": user} | ({"passwordHash": password_hash} if password_hash else {"password": password})
     await server.admin.request("POST", _path(server, "user"), form)
 
 
-async def bind_role(server: Server, role: str, user: str) -> None:
+async def bind_role(server: AnyServer, role: str, user: str) -> None:
     """Give a user a role."""
     await server.admin.request("POST", _path(server, "role"), {"role": role, "username": user})
 
 
-async def grant(server: Server, role: str, resource: str, action: str) -> None:
+async def grant(server: AnyServer, role: str, resource: str, action: str) -> None:
     """Grant a permission to a role."""
     if server.version == 1 and resource.startswith("public:"):  # Nacos 2 accepts this id, but it never matches
         resource = resource.removeprefix("public")
@@ -59,7 +59,7 @@ async def grant(server: Server, role: str, resource: str, action: str) -> None:
     await server.admin.request("POST", _path(server, "permission"), form)
 
 
-async def remove(server: Server, kind: str, key: tuple[str, ...]) -> None:
+async def remove(server: AnyServer, kind: str, key: tuple[str, ...]) -> None:
     """Remove a user, the role of a user, or a permission. ``kind`` and ``key`` are those of ``Accounts.keys_of``."""
     path = _path(server, kind.removesuffix("s"))
     if kind != "permissions":

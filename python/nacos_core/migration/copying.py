@@ -16,7 +16,7 @@ from nacos_core.client.any_server.configs import (
     remove_config,
 )
 from nacos_core.client.any_server.model import Config, DecryptedConfig, Key, Listed, is_from_template, stored_type
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.formats.content_types import DEFAULT_TYPE
@@ -65,7 +65,7 @@ class ConfigCopier:
     def __init__(
         self,
         source: Source,
-        target: Server,
+        target: AnyServer,
         state: State,
         report: Report,
         options: Options,

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 import anyio
 
 from nacos_core.client.any_server.model import Key, Listed, Namespace
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError
@@ -40,8 +40,8 @@ class Follower:
 
     def __init__(
         self,
-        first: Server,
-        second: Server,
+        first: AnyServer,
+        second: AnyServer,
         state: State,
         wanted: Collection[str],
         notify: Callable[[Event], None],
@@ -126,7 +126,7 @@ class Follower:
             if len(lacking) != 1 or id == DEFAULT_NAMESPACE or await self._create_namespace(lacking[0], namespace):
                 self._bridges[id] = RegistryBridge(self._servers, id, self._report_instance(id), self._state)
 
-    async def _create_namespace(self, server: Server, namespace: Namespace) -> bool:
+    async def _create_namespace(self, server: AnyServer, namespace: Namespace) -> bool:
         state = self._state if server is self._servers[1] else self._state.reversed()
         source = self._servers[0] if server is self._servers[1] else self._servers[1]
         try:
@@ -152,8 +152,8 @@ class Follower:
         for namespace in list(self._bridges):
             await self._sync_configs(namespace)
 
-    def _report_instance(self, namespace: str) -> Callable[[Server, CopyEvent], None]:
-        def report(server: Server, change: CopyEvent) -> None:
+    def _report_instance(self, namespace: str) -> Callable[[AnyServer, CopyEvent], None]:
+        def report(server: AnyServer, change: CopyEvent) -> None:
             name = f"{namespace}/{change.service[0]}/{change.service[1]} {change.instance.ip}:{change.instance.port}"
             result = "refused" if change.refusal else "copied" if change.is_added else "removed"
             self._notify(Event(result, "instance", name, _address(server), change.refusal))
@@ -162,7 +162,7 @@ class Follower:
 
     async def _sync_configs(self, namespace: str) -> None:
         copiers = self._copiers
-        self._ids = self._ids or await run_all(Server.cluster_id, self._servers)
+        self._ids = self._ids or await run_all(AnyServer.cluster_id, self._servers)
         # Each copier lists its target, which is the source of the other one.
         second, first = await run_all(lambda copier: copier.list_target(namespace), copiers)
         listed, before = (first, second), self._listed.get(namespace)
@@ -220,7 +220,7 @@ class Follower:
         report.counts.clear()
 
 
-def _address(server: Server) -> str:
+def _address(server: AnyServer) -> str:
     return server.admin.servers[0].url
 
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 import msgspec
 
 from nacos_core.client.any_server.model import Config, Instance, Service
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound
 from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.domain.config import rules
@@ -31,7 +31,7 @@ def find_config_refusal(namespace: str, config: Config, report: Report) -> str:
 
 
 async def check_instances(
-    target: Server, namespace: str, service: Service, instances: list[Instance], report: Report
+    target: AnyServer, namespace: str, service: Service, instances: list[Instance], report: Report
 ) -> list[Instance]:
     """Report the instances that would be refused, or lose their health check. Return the refused ones."""
     try:
@@ -52,7 +52,7 @@ async def check_instances(
     return refused
 
 
-async def _ask(target: Server, namespace: str, service: Service, instances: list[Instance]) -> list[Any]:
+async def _ask(target: AnyServer, namespace: str, service: Service, instances: list[Instance]) -> list[Any]:
     place = {"namespaceId": namespace, "groupName": service.group, "serviceName": service.name}
     described = [msgspec.structs.asdict(each) | {"clusterName": each.cluster} for each in instances]
     verdicts = []

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeAlias
 
 from nacos_core.client.any_server import configs, services
 from nacos_core.client.any_server.model import Accounts, Config, Item, Key, Remark, digest_of
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource
 from nacos_core.migration import accounts
@@ -60,7 +60,7 @@ async def _list_configs(source: Source, namespace: str, among: Keys | None) -> l
     return sorted(wanted - {key for key, exists in zip(others, answers, strict=True) if not exists})
 
 
-async def _list_registry(server: Server, kind: str, namespace: str, among: Keys | None) -> Keys:
+async def _list_registry(server: AnyServer, kind: str, namespace: str, among: Keys | None) -> Keys:
     keys = [key async for page in services.list_services(server, namespace) for key in page]
     if kind == "services":
         return keys
@@ -101,7 +101,7 @@ class Held(NamedTuple):
 class Inspector:
     """Reads single objects of the target."""
 
-    def __init__(self, target: Server, state: State, digest_config: Callable[[Config], str]) -> None:
+    def __init__(self, target: AnyServer, state: State, digest_config: Callable[[Config], str]) -> None:
         self._target, self._state, self._digest_config = target, state, digest_config
         self._accounts: Accounts | None = None
 

@@ -9,7 +9,7 @@ from typing import Final, TypeAlias
 
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Instance, Item
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
@@ -24,7 +24,7 @@ _CONFLICT: Final = "both servers have changed it: each keeps its version"
 class LastingInstances:
     """One direction between two servers."""
 
-    def __init__(self, source: Server, target: Server, namespace: str, state: State, notify: Notify) -> None:
+    def __init__(self, source: AnyServer, target: AnyServer, namespace: str, state: State, notify: Notify) -> None:
         self._namespace = namespace
         self._source, self._target, self._state, self._notify = source, target, state, notify
         self._named: dict[Item, str] = {}

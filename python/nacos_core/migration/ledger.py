@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, TypeAlias
 import anyio
 
 from nacos_core.client.any_server.model import Item
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.migration.inventory import list_held
 from nacos_core.migration.report import Report
@@ -48,7 +48,7 @@ def are_agreed(source_digest: str, target_digest: str, base: Base | None) -> boo
 class Ledger:
     """The decisions of one run."""
 
-    def __init__(self, target: Server, state: State, report: Report, options: Options) -> None:
+    def __init__(self, target: AnyServer, state: State, report: Report, options: Options) -> None:
         self.state, self.report, self.options = state, report, options
         self._target = target
         state.begin()

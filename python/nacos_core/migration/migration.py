@@ -21,7 +21,7 @@ from nacos_core.migration.service_copying import ServiceCopier
 from nacos_core.migration.source import RunningServer
 
 if TYPE_CHECKING:
-    from nacos_core.client.any_server.server import Server
+    from nacos_core.client.any_server.server import AnyServer
     from nacos_core.migration.report import Report
     from nacos_core.migration.source import Source
     from nacos_core.migration.state import State
@@ -43,7 +43,7 @@ class Migration:
     def __init__(
         self,
         source: "Source",
-        target: "Server",
+        target: "AnyServer",
         state: "State",
         report: "Report",
         options: Options,
@@ -124,7 +124,7 @@ class Migration:
             return True
         return any(not isinstance(each, Remark) for each in await self._source.resources(namespace))
 
-    async def _name_unlisted(self, server: "Server") -> None:
+    async def _name_unlisted(self, server: "AnyServer") -> None:
         if count := await server.count_unlisted():
             reason = "their namespaces were never created: create them on the source, or name them with --namespace"
             self._report.add("namespaces", "refused", f"{count} configurations", reason)

@@ -14,7 +14,7 @@ import msgspec
 
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Instance, Item, Key
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.any_server.services import LOSS_COUNT_MIN, MARK, OWN_MARK
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.errors import NacosCoreError
@@ -71,15 +71,19 @@ class RegistryBridge:
     """Copies the instances of one namespace in both directions."""
 
     def __init__(
-        self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, CopyEvent], None], state: State
+        self,
+        servers: tuple[AnyServer, AnyServer],
+        namespace: str,
+        changed: Callable[[AnyServer, CopyEvent], None],
+        state: State,
     ) -> None:
         self._servers, self._namespace, self._changed = servers, namespace, changed
-        self._copies: dict[Server, dict[_Spot, Instance]] = {server: {} for server in servers}
-        self._listed: dict[Server, dict[Key, list[Instance]]] = {server: {} for server in servers}
-        self._refused: dict[Server, set[_Spot]] = {server: set() for server in servers}
+        self._copies: dict[AnyServer, dict[_Spot, Instance]] = {server: {} for server in servers}
+        self._listed: dict[AnyServer, dict[Key, list[Instance]]] = {server: {} for server in servers}
+        self._refused: dict[AnyServer, set[_Spot]] = {server: set() for server in servers}
         """Copies that a server has refused. Each comparison retries them, but reports them only once."""
-        self._lost_since: dict[Server, float] = {}
-        self._sent: dict[Server, dict[_Spot, _Sent]] = {server: {} for server in servers}
+        self._lost_since: dict[AnyServer, float] = {}
+        self._sent: dict[AnyServer, dict[_Spot, _Sent]] = {server: {} for server in servers}
         self._states = {servers[1]: state, servers[0]: state.reversed()}
         self._lasting = {
             target: LastingInstances(source, target, namespace, self._states[target], partial(self._report, target))
@@ -100,7 +104,7 @@ class RegistryBridge:
         """Keep all copies alive."""
         for server, copies in self._copies.items():
 
-            async def send(item: tuple[_Spot, Instance], server: Server = server) -> None:
+            async def send(item: tuple[_Spot, Instance], server: AnyServer = server) -> None:
                 (key, _), instance = item
                 if instance.ephemeral:
                     await services.send_beat(server, self._namespace, key, instance)
@@ -110,7 +114,7 @@ class RegistryBridge:
             except NacosCoreError:  # ``sync`` reports it; the next beats are in time
                 continue
 
-    async def _load(self, server: Server) -> _Side:
+    async def _load(self, server: AnyServer) -> _Side:
         side = _Side({}, {})
         self._listed[server] = await services.list_all_instances(server, self._namespace, self._listed[server])
         for key, instances in self._listed[server].items():
@@ -119,7 +123,7 @@ class RegistryBridge:
                 part.setdefault(key, {})[each.place] = each
         return side
 
-    async def _copy(self, origin: _Side, other: _Side, source: Server, target: Server) -> None:
+    async def _copy(self, origin: _Side, other: _Side, source: AnyServer, target: AnyServer) -> None:
         """Make the copies on the target match the instances of the source."""
         await self._lasting[target].sync(self._unmarked(origin), self._unmarked(other))
         wanted, present = self._list_wanted(origin, other, target), _list_own_copies(other)
@@ -132,7 +136,7 @@ class RegistryBridge:
         # Surplus copies that were not removed still need beats.
         self._copies[target] = wanted | {item: present[item] for item in surplus if item in self._copies[target]}
 
-    def _list_wanted(self, origin: _Side, other: _Side, target: Server) -> dict[_Spot, Instance]:
+    def _list_wanted(self, origin: _Side, other: _Side, target: AnyServer) -> dict[_Spot, Instance]:
         """Return the copies that the target should have: of the healthy instances that it does not have itself."""
         wanted = {}
         for key, instances in origin.own.items():
@@ -144,7 +148,7 @@ class RegistryBridge:
         return wanted
 
     async def _add_missing(
-        self, origin: _Side, wanted: dict[_Spot, Instance], present: dict[_Spot, Instance], target: Server
+        self, origin: _Side, wanted: dict[_Spot, Instance], present: dict[_Spot, Instance], target: AnyServer
     ) -> None:
         self._sent[target] = {item: each for item, each in self._sent[target].items() if item in wanted}
         missing = [item for item, copy in wanted.items() if self._is_due(target, item, copy, present.get(item))]
@@ -165,7 +169,7 @@ class RegistryBridge:
         await run_all(register, missing)
         self._refused[target] = refused
 
-    def _note_registered(self, target: Server, item: _Spot, original: Instance, copy: Instance) -> None:
+    def _note_registered(self, target: AnyServer, item: _Spot, original: Instance, copy: Instance) -> None:
         """Report a registration, unless it only repeats one that the target does not list yet."""
         last = self._sent[target].get(item)
         if last is None or last.digest != copy.digest() or not last.waiting_count:
@@ -178,10 +182,10 @@ class RegistryBridge:
     def _unmarked(self, side: _Side) -> Listing:
         return {each.item(self._namespace, key): each for key, found in side.own.items() for each in found.values()}
 
-    def _report(self, target: Server, item: Item, instance: Instance, is_added: bool, refusal: str) -> None:
+    def _report(self, target: AnyServer, item: Item, instance: Instance, is_added: bool, refusal: str) -> None:
         self._changed(target, CopyEvent(is_added, item.pair, instance, refusal))
 
-    def _is_due(self, target: Server, item: _Spot, wanted: Instance, present: Instance | None) -> bool:
+    def _is_due(self, target: AnyServer, item: _Spot, wanted: Instance, present: Instance | None) -> bool:
         """Return whether a copy needs a registration. One that cannot win against an operator is reported once."""
         digest, last = wanted.digest(), self._sent[target].get(item)
         if present is not None and present.digest() == digest:
@@ -195,13 +199,13 @@ class RegistryBridge:
         last.waiting_count = max(last.waiting_count - 1, 0)
         return present is None
 
-    def _is_restart(self, source: Server, lost_count: int, count: int) -> bool:
+    def _is_restart(self, source: AnyServer, lost_count: int, count: int) -> bool:
         if lost_count < LOSS_COUNT_MIN or lost_count * 2 <= count:
             return False
         since = self._lost_since.setdefault(source, anyio.current_time())
         return anyio.current_time() - since < _LOSS_SECONDS
 
-    async def _remove(self, item: _Spot, copy: Instance, source: Server, target: Server) -> None:
+    async def _remove(self, item: _Spot, copy: Instance, source: AnyServer, target: AnyServer) -> None:
         """Remove a copy, unless its origin is still there and only a list that changed meanwhile lacked it."""
         key, place = item
         for each in await services.list_instances(source, self._namespace, key):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, UNTOLD, Item
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.accounts import ADMINISTRATOR
@@ -39,7 +39,9 @@ _EMPTIED: Final = "it has lost so much that it may be another server or an empti
 class Remover:
     """The last part of a run."""
 
-    def __init__(self, source: Source, target: Server, ledger: Ledger, copier: ConfigCopier, login: str = "") -> None:
+    def __init__(
+        self, source: Source, target: AnyServer, ledger: Ledger, copier: ConfigCopier, login: str = ""
+    ) -> None:
         self._source, self._target, self._ledger, self._login = source, target, ledger, login
         self._state, self._report, self._options = ledger.state, ledger.report, ledger.options
         self._skipped = copier.skipped

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Final, TypeAlias
 
 from nacos_core.client.any_server.model import Item, Key, Remark, digest_of
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.errors import InvalidParameter
@@ -53,7 +53,7 @@ _Change: TypeAlias = Callable[[], Awaitable[object]]
 class ResourceCopier:
     """Copies the resources of one namespace after the other."""
 
-    def __init__(self, source: Source, target: Server, ledger: Ledger, configs: ConfigCopier) -> None:
+    def __init__(self, source: Source, target: AnyServer, ledger: Ledger, configs: ConfigCopier) -> None:
         self._source, self._target, self._ledger, self._configs = source, target, ledger, configs
         self._state, self._report, self._options = ledger.state, ledger.report, ledger.options
 
@@ -167,7 +167,7 @@ class ResourceCopier:
 class _Copy:
     """Makes one resource on the target equal to that of the source. It removes no version."""
 
-    def __init__(self, target: Server, namespace: str, resource: Resource, report: Report) -> None:
+    def __init__(self, target: AnyServer, namespace: str, resource: Resource, report: Report) -> None:
         self.resource, self._namespace, self._note = resource, namespace, report.note
         self._remote = RemoteResource(target.admin, namespace, resource.kind, resource.name)
         self.problems: list[str] = []

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from nacos_core.client.any_server.model import Key, Remark
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.domain.ai import rules
@@ -118,14 +118,14 @@ def digest_resource(found: Any) -> str:
     return hashlib.blake2b(msgspec.json.encode(found, order="sorted"), digest_size=12).hexdigest()
 
 
-async def load_resources(server: Server, namespace: str) -> Found:
+async def load_resources(server: AnyServer, namespace: str) -> Found:
     """Return the resources of a running server that the user sees."""
     if server.version != 3:
         return []
     return await _load_own(server, namespace) if server.is_own else await _Nacos(server, namespace).load()
 
 
-async def _load_own(server: Server, namespace: str) -> Found:
+async def _load_own(server: AnyServer, namespace: str) -> Found:
     async def load(listed: Any) -> Resource | Remark:
         kind, name = listed["resourceType"], listed["name"]
         remote = RemoteResource(server.admin, namespace, kind, name)
@@ -157,7 +157,7 @@ async def _load_own(server: Server, namespace: str) -> Found:
 class _Nacos:
     """The AI registry of a Nacos 3. Each release has more kinds, and tells more about them."""
 
-    def __init__(self, server: Server, namespace: str) -> None:
+    def __init__(self, server: AnyServer, namespace: str) -> None:
         self._server, self._namespace = server, namespace
         self._found: Found = []
         self._agents: dict[str, Any] = {}

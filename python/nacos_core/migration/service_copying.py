@@ -6,7 +6,7 @@ import msgspec
 
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Instance, Item, Service
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import ServerRefused
 from nacos_core.migration.forecast import check_instances
 from nacos_core.migration.ledger import Ledger
@@ -16,7 +16,7 @@ from nacos_core.migration.source import RunningServer, Source
 class ServiceCopier:
     """Copies the services of one namespace after the other."""
 
-    def __init__(self, source: Source, target: Server, ledger: Ledger, *, with_instances: bool) -> None:
+    def __init__(self, source: Source, target: AnyServer, ledger: Ledger, *, with_instances: bool) -> None:
         self._source, self._target, self._ledger = source, target, ledger
         self._with_instances = with_instances
 

@@ -19,7 +19,7 @@ from nacos_core.client.any_server.model import (
     Remark,
     Service,
 )
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.migration import accounts
 from nacos_core.migration.resources import Found, load_resources
@@ -84,7 +84,7 @@ class RunningServer:
     has_services = True
     is_partial = False
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: AnyServer) -> None:
         self.server = server
         self.kind = server.kind
         self.hidden = hidden_attributes(server)
@@ -147,7 +147,7 @@ class RunningServer:
         return await accounts.load_accounts(self.server)
 
 
-def hidden_attributes(server: Server) -> frozenset[str]:
+def hidden_attributes(server: AnyServer) -> frozenset[str]:
     """Return the attributes that a server accepts but does not tell."""
     if server.is_rnacos:
         return frozenset(("type", *ATTRIBUTES, "encrypted_data_key")) - {"values"}

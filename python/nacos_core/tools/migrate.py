@@ -24,7 +24,7 @@ from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from nacos_core.client.any_server.server import Server
+    from nacos_core.client.any_server.server import AnyServer
     from nacos_core.client.http.api import AdminApi
     from nacos_core.migration.follow import Event
     from nacos_core.migration.report import Report
@@ -187,7 +187,7 @@ async def _migrate(out: Printer, args: _Options) -> int:
     return REFUSED if report.has_refusals() else DONE
 
 
-async def _prepare_templates(args: _Options, source: Source, target: Server) -> None:
+async def _prepare_templates(args: _Options, source: Source, target: AnyServer) -> None:
     from nacos_core.migration.source import RunningServer
 
     if not (args.finished or args.templates):
@@ -201,7 +201,7 @@ async def _prepare_templates(args: _Options, source: Source, target: Server) -> 
 
 
 async def _follow(
-    out: Printer, args: _Options, source: Server, target: Server, state: State, skipped: set[tuple[str, str, str]]
+    out: Printer, args: _Options, source: AnyServer, target: AnyServer, state: State, skipped: set[tuple[str, str, str]]
 ) -> None:
     from nacos_core.migration.follow import Follower, to_builtins
 

@@ -71,13 +71,13 @@ class Services(NamingClient):
         """Iterate over all instances with their true health, also those that ``list`` hides from applications."""
         from nacos_core.client.answers import decode
         from nacos_core.client.any_server import services
-        from nacos_core.client.any_server.server import Server
+        from nacos_core.client.any_server.server import AnyServer
 
-        server, key = Server(self._session.remote.admin, 3), (group, service)
+        server, key = AnyServer(self._session.remote.admin, 3), (group, service)
         try:
             details = await services.load_service(server, self._namespace, key)
         except NoSuchRoute:
-            server = Server(server.admin, 1)
+            server = AnyServer(server.admin, 1)
             details = await services.load_service(server, self._namespace, key)
         known = decode(details, _Details).cluster_map
         wanted = [name for part in clusters.split(",") if (name := part.strip())]

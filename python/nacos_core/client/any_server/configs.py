@@ -18,7 +18,7 @@ from nacos_core.client.any_server.model import (
     Quota,
     digest_of,
 )
-from nacos_core.client.any_server.server import PAGE_COUNT, Server, run_all
+from nacos_core.client.any_server.server import PAGE_COUNT, AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.http.location import is_before
 from nacos_core.client.values import NO_VALUES, list_values
@@ -51,7 +51,7 @@ class Changed(Exception):
     """The configuration on the target is not the expected one."""
 
 
-async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
+async def list_configs(server: AnyServer, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
     """Yield the configurations of a namespace, page by page."""
     if not server.has_two_tenants(namespace):
         async for page in list_tenant(server, namespace):
@@ -67,7 +67,7 @@ async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key
         yield public
 
 
-async def list_tenant(server: Server, namespace: str, *, tenant: str = "") -> AsyncIterator[dict[Key, Listed]]:
+async def list_tenant(server: AnyServer, namespace: str, *, tenant: str = "") -> AsyncIterator[dict[Key, Listed]]:
     """Yield the pages of one list of configurations: of the usual tenant of a namespace, or of the named one."""
     path = f"{_CONFIG[3]}/list" if server.version == 3 else _CONFIG[1]
     # In a search with "blur", Nacos reads the namespace as a pattern of SQL: dev_1 also finds dev-1.
@@ -98,7 +98,7 @@ def _md5(content: str) -> str:
     return hashlib.md5(content.encode("utf-8", "replace"), usedforsecurity=False).hexdigest()
 
 
-async def load_configs(server: Server, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+async def load_configs(server: AnyServer, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
     """Return configurations with all attributes. Those that were removed in the meantime are missing."""
     found = await _load_stored(server, namespace, listed)
     ids = [listed[each.key].id for each in found if each.values]
@@ -107,7 +107,7 @@ async def load_configs(server: Server, namespace: str, listed: dict[Key, Listed]
     return [each for each in found if not each.values] + await _load_finished(server, namespace, ids)
 
 
-async def _load_finished(server: Server, namespace: str, ids: list[str]) -> list[Config]:
+async def _load_finished(server: AnyServer, namespace: str, ids: list[str]) -> list[Config]:
     """Return templates as clients get them. The audit log of the server records this."""
     file = io.BytesIO()
     await server.configs_of(namespace).export(file, ids=ids, finished=True)
@@ -117,7 +117,7 @@ async def _load_finished(server: Server, namespace: str, ids: list[str]) -> list
         raise ServerRefused(f"cannot read the finished contents of {namespace}: {error}") from None
 
 
-async def _load_stored(server: Server, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+async def _load_stored(server: AnyServer, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
     """An export of nacos-core has all attributes. One of Nacos has no tags, so each configuration is a request."""
     if server.is_own:
         file = io.BytesIO()
@@ -136,7 +136,7 @@ async def _load_stored(server: Server, namespace: str, listed: dict[Key, Listed]
     return [_read_config(key, item) for key, item in zip(keys, items, strict=True) if _is_config(item)]
 
 
-def _detail_query(server: Server, namespace: str, key: Key) -> dict[str, str]:
+def _detail_query(server: AnyServer, namespace: str, key: Key) -> dict[str, str]:
     query = server.locate(namespace, key)
     return query | {"show": "all"} if server.version == 1 else query
 
@@ -156,7 +156,7 @@ def _from_archive(each: archive.ArchivedConfig, kind: type[Config] = Config) -> 
     )
 
 
-async def get_config(server: Server, namespace: str, key: Key) -> Config | None:
+async def get_config(server: AnyServer, namespace: str, key: Key) -> Config | None:
     """Return a configuration with all attributes, or None if it does not exist."""
     query = _detail_query(server, namespace, key)
     if server.is_rnacos:  # its lists tell contents, and nothing tells attributes
@@ -196,7 +196,7 @@ def _read_config(key: Key, item: dict[str, Any]) -> Config:
 # --- changes
 
 
-async def create_configs(server: Server, namespace: str, configs: Sequence[Config]) -> dict[Key, str]:
+async def create_configs(server: AnyServer, namespace: str, configs: Sequence[Config]) -> dict[Key, str]:
     """Publish configurations that do not exist yet. Return the reasons for those that were not published."""
     refused: dict[Key, str] = {}
     single = [each for each in configs if not _is_for_archive(server, each)]
@@ -217,7 +217,7 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
     return refused
 
 
-async def _import_batch(server: Server, namespace: str, batch: list[Config]) -> tuple[dict[Key, str], list[Config]]:
+async def _import_batch(server: AnyServer, namespace: str, batch: list[Config]) -> tuple[dict[Key, str], list[Config]]:
     """Import one archive. Return the reasons for refused configurations, and those to publish one by one."""
     try:
         result = await server.configs_of(namespace).import_(pack(batch), policy="SKIP")
@@ -238,7 +238,7 @@ async def _import_batch(server: Server, namespace: str, batch: list[Config]) -> 
     return reasons, retried
 
 
-def _is_for_archive(server: Server, config: Config) -> bool:
+def _is_for_archive(server: AnyServer, config: Config) -> bool:
     """Return whether the import of this server would store a configuration as it is."""
     if "/" in config.group + config.data_id or config.content.startswith("\ufeff"):
         return False
@@ -278,7 +278,7 @@ def _metadata(config: Config) -> dict[str, str | None]:
 
 
 async def publish(
-    server: Server, namespace: str, config: Config, *, is_new: bool = False, expected: str | None = None
+    server: AnyServer, namespace: str, config: Config, *, is_new: bool = False, expected: str | None = None
 ) -> None:
     """Publish a configuration with all attributes.
 
@@ -308,7 +308,7 @@ async def publish(
         raise _explain_refusal(error, server, config, has_condition=expected is not None) from None
 
 
-def _build_form(server: Server, config: Config, *, has_values: bool) -> dict[str, str]:
+def _build_form(server: AnyServer, config: Config, *, has_values: bool) -> dict[str, str]:
     """Return the parameters of a publication. Empty attributes are sent too, which removes those of the target."""
     form = {"content": config.content, "type": config.type or DEFAULT_TYPE}
     for field, attribute in ATTRIBUTES.items():
@@ -319,7 +319,7 @@ def _build_form(server: Server, config: Config, *, has_values: bool) -> dict[str
     return form
 
 
-def _explain_refusal(error: ServerRefused, server: Server, config: Config, *, has_condition: bool) -> Exception:
+def _explain_refusal(error: ServerRefused, server: AnyServer, config: Config, *, has_condition: bool) -> Exception:
     """Return the error for a refused publication."""
     # Nacos has no code for a failed compare-and-set, only a text.
     if error.code == _EXISTS or (has_condition and "cas" in str(error).lower()):
@@ -330,7 +330,7 @@ def _explain_refusal(error: ServerRefused, server: Server, config: Config, *, ha
     return error
 
 
-async def remove_config(server: Server, namespace: str, key: Key) -> None:
+async def remove_config(server: AnyServer, namespace: str, key: Key) -> None:
     """Remove a configuration."""
     for place in server.locate_all(namespace, key):
         await server.admin.request("DELETE", _CONFIG[server.version], place)
@@ -339,7 +339,7 @@ async def remove_config(server: Server, namespace: str, key: Key) -> None:
 # --- history
 
 
-async def load_history(server: Server, namespace: str, key: Key, count: int) -> list[Event]:
+async def load_history(server: AnyServer, namespace: str, key: Key, count: int) -> list[Event]:
     """Return the versions before the current one, oldest first."""
     query = server.locate(namespace, key)
     path = f"{_HISTORY[3]}/list" if server.version == 3 else _HISTORY[1]
@@ -364,7 +364,7 @@ def _is_update(event: dict[str, Any]) -> bool:
 # --- gray releases
 
 
-async def load_grays(server: Server, namespace: str, keys: Iterable[Key]) -> list[Gray]:
+async def load_grays(server: AnyServer, namespace: str, keys: Iterable[Key]) -> list[Gray]:
     """Return the gray releases of configurations. Nacos tells only beta releases, one request for each."""
     if server.is_own:
         query = {"namespaceId": namespace}
@@ -380,7 +380,7 @@ async def load_grays(server: Server, namespace: str, keys: Iterable[Key]) -> lis
     return [each for releases in found for each in releases]
 
 
-async def _load_own_grays(server: Server, namespace: str, key: Key) -> list[Gray]:
+async def _load_own_grays(server: AnyServer, namespace: str, key: Key) -> list[Gray]:
     query = server.locate(namespace, key)
     listed = await server.admin.request("GET", "/nacos/v3/admin/cs/config/gray/list", query)
     found = []
@@ -391,7 +391,7 @@ async def _load_own_grays(server: Server, namespace: str, key: Key) -> list[Gray
     return found
 
 
-async def _load_betas(server: Server, namespace: str, keys: Sequence[Key]) -> list[Gray]:
+async def _load_betas(server: AnyServer, namespace: str, keys: Sequence[Key]) -> list[Gray]:
     """A configuration can have two different ones, if it is in two tenants and neither is preferred."""
     places = [(key, each) for key in keys for each in server.locate_all(namespace, key)]
     queries = [query for _, query in places]
@@ -425,7 +425,7 @@ def read_gray(key: Key, item: dict[str, Any]) -> Gray:
     )
 
 
-async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
+async def publish_gray(server: AnyServer, namespace: str, gray: Gray) -> None:
     """Publish a gray release.
 
     Raises:
@@ -448,7 +448,7 @@ async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
         await server.admin.request("POST", _CONFIG[server.version], place | form, headers)
 
 
-async def remove_gray(server: Server, namespace: str, gray: Gray) -> None:
+async def remove_gray(server: AnyServer, namespace: str, gray: Gray) -> None:
     """Stop a gray release. On Nacos, that is always the beta release."""
     for place in server.locate_all(namespace, (gray.group, gray.data_id)):
         if server.is_own:
@@ -462,7 +462,7 @@ async def remove_gray(server: Server, namespace: str, gray: Gray) -> None:
 # --- quotas
 
 
-async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
+async def load_quotas(server: AnyServer, namespaces: Iterable[str]) -> list[Quota]:
     """Return the quotas that differ from the default ones."""
     if server.is_own:
         found = await server.admin.request("GET", "/nacos/v3/console/cs/quotas", {})
@@ -497,7 +497,7 @@ def _lacks_quota_row(error: ServerRefused) -> bool:
     return any(text in str(error) for text in _FAILED_QUOTA_ROW)
 
 
-async def set_quota(server: Server, quota: Quota) -> None:
+async def set_quota(server: AnyServer, quota: Quota) -> None:
     """Set the limits of a namespace or a group.
 
     Raises:
@@ -519,6 +519,6 @@ async def set_quota(server: Server, quota: Quota) -> None:
         raise ServerRefused(text, error.code) from None
 
 
-async def remove_quota(server: Server, quota: Quota) -> None:
+async def remove_quota(server: AnyServer, quota: Quota) -> None:
     """Give a namespace or a group the default limits again."""
     await set_quota(server, Quota(quota.namespace, quota.group, 0, 0))

@@ -34,7 +34,7 @@ _CONSOLE_PORT: Final = 8080
 _NAMESPACE: Final = {3: "/nacos/v3/admin/core/namespace", 1: "/nacos/v1/console/namespaces"}
 
 
-class Server:
+class AnyServer:
     """A source or a target of a migration."""
 
     def __init__(
@@ -190,7 +190,7 @@ class Server:
                 yield items
 
 
-async def open_server(admin: AdminApi) -> Server:
+async def open_server(admin: AdminApi) -> AnyServer:
     """Find out which version a server has.
 
     Raises:
@@ -204,7 +204,7 @@ async def open_server(admin: AdminApi) -> Server:
         raise
 
 
-async def _probe(admin: AdminApi) -> Server:
+async def _probe(admin: AdminApi) -> AnyServer:
     try:
         await admin.request("GET", f"{_NAMESPACE[3]}/list", {})
     except NotFound:
@@ -212,17 +212,17 @@ async def _probe(admin: AdminApi) -> Server:
     except ServerRefused:  # nacos-core also serves users who may not list namespaces
         if not await _is_own(admin):
             raise
-        return Server(admin, 3, is_own=True)
-    return Server(admin, 3, is_own=await _is_own(admin))
+        return AnyServer(admin, 3, is_own=True)
+    return AnyServer(admin, 3, is_own=await _is_own(admin))
 
 
-async def _open_version_1(admin: AdminApi) -> Server:
+async def _open_version_1(admin: AdminApi) -> AnyServer:
     await admin.request("GET", _NAMESPACE[1], {})
     try:
         state = await admin.request("GET", "/nacos/v1/console/server/state", {})
     except NotFound:
-        return Server(admin, 1, is_rnacos=True)
-    server = Server(admin, 1, release=str(state.get("version") or ""))
+        return AnyServer(admin, 1, is_rnacos=True)
+    server = AnyServer(admin, 1, release=str(state.get("version") or ""))
     await server.correct_kinds()
     return server
 

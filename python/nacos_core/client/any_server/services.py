@@ -9,7 +9,7 @@ import anyio
 import msgspec
 
 from nacos_core.client.any_server.model import NO_CHECKER, Cluster, Instance, Item, Key, Service, digest_of
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 
 _SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
@@ -29,7 +29,7 @@ LOSS_COUNT_MIN: Final = 3
 """If this many instances of a server disappear at once, and they are the most, it has probably restarted."""
 
 
-async def list_services(server: Server, namespace: str) -> AsyncIterator[list[Key]]:
+async def list_services(server: AnyServer, namespace: str) -> AsyncIterator[list[Key]]:
     """Yield the services of a namespace, page by page."""
     query = {"namespaceId": namespace, "groupNameParam": "", "serviceNameParam": ""}
     if server.version == 3:
@@ -49,7 +49,7 @@ async def list_services(server: Server, namespace: str) -> AsyncIterator[list[Ke
         number += 1
 
 
-async def get_service(server: Server, namespace: str, key: Key) -> Service | None:
+async def get_service(server: AnyServer, namespace: str, key: Key) -> Service | None:
     """Return a service with its settings, or None if it does not exist."""
     if server.is_rnacos:  # it tells no settings
         return Service(*key)
@@ -71,7 +71,7 @@ async def get_service(server: Server, namespace: str, key: Key) -> Service | Non
     )
 
 
-async def load_service(server: Server, namespace: str, key: Key) -> Any:
+async def load_service(server: AnyServer, namespace: str, key: Key) -> Any:
     """Return a service in the format of version 3."""
     query = _place(server, namespace, key)
     if server.version == 3:
@@ -112,7 +112,7 @@ def _texts(values: dict[str, Any] | None) -> dict[str, str]:
     return {name: str(value) for name, value in (values or {}).items() if value is not None}
 
 
-async def list_instances(server: Server, namespace: str, key: Key) -> list[Instance]:
+async def list_instances(server: AnyServer, namespace: str, key: Key) -> list[Instance]:
     """Return all instances of a service, also the disabled ones. r-nacos does not list those."""
     query = _place(server, namespace, key)
     try:
@@ -131,7 +131,7 @@ async def list_instances(server: Server, namespace: str, key: Key) -> list[Insta
         return []
 
 
-async def find_persistent(server: Server, item: Item) -> Instance | None:
+async def find_persistent(server: AnyServer, item: Item) -> Instance | None:
     """Return a persistent instance, even just after a change of its service.
 
     Nacos 2.0 confuses the kinds half a second after a change, which may be after the correction. So an instance counts
@@ -147,7 +147,7 @@ async def find_persistent(server: Server, item: Item) -> Instance | None:
     return found
 
 
-async def load_cluster(server: Server, namespace: str, key: Key, cluster: str) -> list[Any]:
+async def load_cluster(server: AnyServer, namespace: str, key: Key, cluster: str) -> list[Any]:
     """Return all instances of a cluster as the server lists them, with their real health."""
     query = _place(server, namespace, key) | {"clusterName": cluster}
     try:
@@ -177,7 +177,7 @@ def read_instance(item: dict[str, Any]) -> Instance:
 
 
 async def list_all_instances(
-    server: Server, namespace: str, before: dict[Key, list[Instance]]
+    server: AnyServer, namespace: str, before: dict[Key, list[Instance]]
 ) -> dict[Key, list[Instance]]:
     """Return the instances of all services of a namespace. ``before`` is the last result, which saves requests."""
     if server.version == 1 and not server.is_rnacos:
@@ -196,7 +196,9 @@ async def list_all_instances(
     return found
 
 
-async def _list_catalog(server: Server, namespace: str, before: dict[Key, list[Instance]]) -> dict[Key, list[Instance]]:
+async def _list_catalog(
+    server: AnyServer, namespace: str, before: dict[Key, list[Instance]]
+) -> dict[Key, list[Instance]]:
     """List all instances in one request. It lacks their kind, so clusters with new instances need another one."""
     unknown: list[tuple[Key, str]] = []
 
@@ -226,7 +228,7 @@ async def _list_catalog(server: Server, namespace: str, before: dict[Key, list[I
 # --- changes
 
 
-async def write_service(server: Server, namespace: str, service: Service, before: Service | None) -> None:
+async def write_service(server: AnyServer, namespace: str, service: Service, before: Service | None) -> None:
     """Create a service, or change the settings that differ from those that it has now."""
     form = _place(server, namespace, service.key) | {
         "protectThreshold": str(service.threshold),
@@ -267,12 +269,12 @@ def _with_cleared(cluster: Cluster, current: Cluster | None) -> dict[str, object
     } | cluster.health_checker
 
 
-def can_create(server: Server, service: Service) -> bool:
+def can_create(server: AnyServer, service: Service) -> bool:
     """Return whether a server creates a service on request. Otherwise only a registration does."""
     return not (service.ephemeral and server.release.startswith(("2.0.", "2.1.")))
 
 
-async def _create_service(server: Server, service: Service, form: dict[str, str]) -> None:
+async def _create_service(server: AnyServer, service: Service, form: dict[str, str]) -> None:
     if not can_create(server, service):
         text = f"Nacos {server.release} cannot create ephemeral services: run again after an instance has registered"
         raise ServerRefused(text, 400)
@@ -285,7 +287,7 @@ async def _create_service(server: Server, service: Service, form: dict[str, str]
     await server.admin.request("POST", _SERVICE[server.version], form)
 
 
-async def _await_service(server: Server, namespace: str, key: Key) -> None:
+async def _await_service(server: AnyServer, namespace: str, key: Key) -> None:
     """Wait until Nacos 1 has a new service. Before that, a registration would create it again without its settings."""
     for _ in range(_CREATION_TRIES):
         if await get_service(server, namespace, key) is not None:
@@ -319,7 +321,7 @@ def _settings_of_cluster(cluster: Cluster) -> tuple[object, ...]:
     return checker, cluster.check_port, cluster.uses_instance_port, cluster.metadata
 
 
-async def remove_service(server: Server, namespace: str, key: Key) -> None:
+async def remove_service(server: AnyServer, namespace: str, key: Key) -> None:
     """Remove a service that has no instances."""
     await server.admin.request("DELETE", _SERVICE[server.version], _place(server, namespace, key))
 
@@ -329,7 +331,9 @@ def is_copy(instance: Instance) -> bool:
     return instance.metadata.get(MARK) == OWN_MARK
 
 
-async def write_instance(server: Server, namespace: str, key: Key, instance: Instance, before: Instance | None) -> None:
+async def write_instance(
+    server: AnyServer, namespace: str, key: Key, instance: Instance, before: Instance | None
+) -> None:
     """Give a server a persistent instance with exactly these attributes."""
     await register(server, namespace, key, instance)
     if before is not None:
@@ -339,12 +343,12 @@ async def write_instance(server: Server, namespace: str, key: Key, instance: Ins
             await server.admin.request("PUT", _INSTANCE[server.version], _form_of(server, namespace, key, instance))
 
 
-async def register(server: Server, namespace: str, key: Key, instance: Instance) -> None:
+async def register(server: AnyServer, namespace: str, key: Key, instance: Instance) -> None:
     """Register an instance, or replace its attributes."""
     await server.admin.request("POST", _INSTANCE[server.version], _form_of(server, namespace, key, instance))
 
 
-def _form_of(server: Server, namespace: str, key: Key, instance: Instance) -> dict[str, str]:
+def _form_of(server: AnyServer, namespace: str, key: Key, instance: Instance) -> dict[str, str]:
     return _place(server, namespace, key) | {
         "ip": instance.ip,
         "port": str(instance.port),
@@ -357,7 +361,7 @@ def _form_of(server: Server, namespace: str, key: Key, instance: Instance) -> di
     }
 
 
-async def deregister(server: Server, namespace: str, key: Key, instance: Instance) -> None:
+async def deregister(server: AnyServer, namespace: str, key: Key, instance: Instance) -> None:
     """Remove an instance."""
     query = _place(server, namespace, key) | {
         "ip": instance.ip,
@@ -368,7 +372,7 @@ async def deregister(server: Server, namespace: str, key: Key, instance: Instanc
     await server.admin.request("DELETE", _INSTANCE[server.version], query)
 
 
-async def send_beat(server: Server, namespace: str, key: Key, instance: Instance) -> bool:
+async def send_beat(server: AnyServer, namespace: str, key: Key, instance: Instance) -> bool:
     """Keep an ephemeral instance alive. Return False if the server does not know it any more."""
     form = _place(server, namespace, key) | {
         "ip": instance.ip,
@@ -393,7 +397,7 @@ _BEAT_DONE: Final = 10200
 _UNKNOWN_INSTANCE: Final = (20404, 21003)
 
 
-def _place(server: Server, namespace: str, key: Key) -> dict[str, str]:
+def _place(server: AnyServer, namespace: str, key: Key) -> dict[str, str]:
     if server.version == 3:
         return {"namespaceId": namespace, "groupName": key[0], "serviceName": key[1]}
     return {"namespaceId": namespace, "serviceName": f"{key[0]}@@{key[1]}"}

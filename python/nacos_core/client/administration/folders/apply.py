@@ -25,7 +25,7 @@ from nacos_core.client.administration.terms import Change, Confirm, Scope, Terms
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Namespace
-from nacos_core.client.any_server.server import Server, open_server
+from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
@@ -45,7 +45,7 @@ _NOT_ATOMIC: Final = (
 class _Prepared(NamedTuple):
     """A plan with all that was found about it."""
 
-    server: Server
+    server: AnyServer
     plan: Plan
     drift: Drift
     opened: list[OpenChange]
@@ -127,7 +127,7 @@ class Run:
         applied = decode(answer, ApplySummary)
         return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}")
 
-    async def _compare(self, server: Server) -> tuple[SeedFolder, Plan]:
+    async def _compare(self, server: AnyServer) -> tuple[SeedFolder, Plan]:
         if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:
             raise SettingsError(f"line_ends must be auto or exact, got {mode!r}")
         checkout.check_root(self._root)
@@ -226,7 +226,7 @@ async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
     return errors, warnings
 
 
-async def _warn_of_server(server: Server, found: Plan, opened: list[OpenChange]) -> list[str]:
+async def _warn_of_server(server: AnyServer, found: Plan, opened: list[OpenChange]) -> list[str]:
     """Name the gray releases that the plan concerns, and say if the server cannot apply it as a whole."""
     warnings = []
     if found.steps and server.is_own:
@@ -243,7 +243,7 @@ def _gives_new_content(found: Plan) -> bool:
     return any(step.new for step in found.steps) or any(refills)
 
 
-async def _record(server: Server, revisions: dict[Key, str]) -> None:
+async def _record(server: AnyServer, revisions: dict[Key, str]) -> None:
     """Record versions that the folder has. A failure only causes later warnings, so it stops no apply."""
     try:
         await config_drift.confirm(server, revisions)
@@ -266,7 +266,7 @@ def _find_accidents(found: Plan) -> Iterator[str]:
         yield f"the line ends of {count} of the files are converted: `{exact}` keeps them"
 
 
-async def _find_releases(server: Server, found: Plan, rolled: set[Key]) -> list[str]:
+async def _find_releases(server: AnyServer, found: Plan, rolled: set[Key]) -> list[str]:
     with suppress(ServerRefused):
         releases = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", {"namespaceId": "*"})
         keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases} - rolled
@@ -300,7 +300,7 @@ def _build_set(found: Plan) -> dict[str, Any]:
     } | ({"values": [each.to_json() for each in found.values.steps]} if found.values.steps else {})
 
 
-async def _apply_one_by_one(message: str, server: Server, found: Plan) -> None:
+async def _apply_one_by_one(message: str, server: AnyServer, found: Plan) -> None:
     """Compare the server with the plan once more, then write until the first failure. Removals come last."""
     await _check_unchanged(server, found)
     for namespace in found.new_namespaces:
@@ -316,7 +316,7 @@ async def _apply_one_by_one(message: str, server: Server, found: Plan) -> None:
             raise (OutcomeUnknown if isinstance(error, OutcomeUnknown) else ConfigRefused)(text) from None
 
 
-async def _check_unchanged(server: Server, found: Plan) -> None:
+async def _check_unchanged(server: AnyServer, found: Plan) -> None:
     """Raise ``ConfigRefused`` if a configuration is no longer as the plan has read it."""
     by_namespace = defaultdict[str, dict[Key, Current | None]](dict)
     for key, old in (found.unchanged | {step.key: step.old for step in found.steps}).items():
@@ -335,7 +335,7 @@ def _order_steps(found: Plan) -> list[Step | ValueStep]:
     return steps + [each for each in found.values.steps if each.new is None]
 
 
-async def _write_step(message: str, server: Server, step: Step | ValueStep) -> None:
+async def _write_step(message: str, server: AnyServer, step: Step | ValueStep) -> None:
     if isinstance(step, ValueStep):
         body = msgspec.json.encode({"values": [step.to_json()]})
         await server.admin.send_json(APPLY_PATH, {"changeMessage": message}, body)

@@ -9,7 +9,7 @@ import msgspec
 from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan
 from nacos_core.client.administration.notes import format_time
 from nacos_core.client.answers import decode
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound, Unreachable
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
@@ -78,7 +78,7 @@ class Drift(NamedTuple):
         return FoundDrift(not self.obstacle, items, self.code if self.is_doubtful else None)
 
 
-async def find_drift(server: Server, plan: Plan, *, is_author: bool) -> Drift:
+async def find_drift(server: AnyServer, plan: Plan, *, is_author: bool) -> Drift:
     """Ask the server about all versions that a plan has read.
 
     Args:
@@ -123,7 +123,7 @@ def list_removed(plan: Plan) -> dict[Key, str]:
     return {key: "" for key, (action, _) in _list_steps(plan).items() if action == "remove"}
 
 
-async def confirm(server: Server, revisions: dict[Key, str]) -> None:
+async def confirm(server: AnyServer, revisions: dict[Key, str]) -> None:
     """Let the server record that the folder has these versions."""
     for body in _encode_parts(revisions):
         await server.admin.send_json(f"{APPLY_PATH}/confirm", {}, body)

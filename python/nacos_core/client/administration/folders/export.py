@@ -16,7 +16,7 @@ from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.any_server.model import Config
-from nacos_core.client.any_server.server import Server, open_server
+from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.client.spelling import option
 from nacos_core.client.values import list_values
@@ -78,7 +78,7 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool) 
     return ExportedFolder(list(read.configs), count, is_complete)
 
 
-async def _read_configs(server: Server, namespaces: list[str]) -> dict[str, dict[Key, Current]]:
+async def _read_configs(server: AnyServer, namespaces: list[str]) -> dict[str, dict[Key, Current]]:
     found: dict[str, dict[Key, Current]] = {}
     for each in namespaces:
         try:
@@ -167,7 +167,7 @@ def _read_target(root: Path) -> SeedFolder:
     return plan.read_folder(root) if has_files else SeedFolder(root)
 
 
-async def _list_namespaces(server: Server) -> list[str]:
+async def _list_namespaces(server: AnyServer) -> list[str]:
     found = {each.id for each in await server.namespaces(is_brief=True)}
     if await server.count_unlisted():  # clients can publish to namespaces that nobody has created
         async for items in server.pages("/nacos/v3/console/cs/config/search", {"namespaceId": "*"}):
@@ -215,7 +215,7 @@ def _write_namespace(folder: SeedFolder, namespace: str, configs: dict[Key, Conf
 
 
 def _write_common(
-    server: Server, folder: SeedFolder, base: Path, found: dict[str, dict[Key, Current]], *, prunes: bool
+    server: AnyServer, folder: SeedFolder, base: Path, found: dict[str, dict[Key, Current]], *, prunes: bool
 ) -> bool:
     """Update the common files on which all their namespaces agree. Return whether the others match the server."""
     members, configs, undecided, is_complete = folder.common[base], {}, set[Key](), True

@@ -16,7 +16,7 @@ from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.terms import Change, Scope, Terms
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.model import Config
-from nacos_core.client.any_server.server import Server
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES
@@ -84,7 +84,7 @@ class OpenChange(PlannedChange):
         return AffectedChange(**msgspec.structs.asdict(self.change), effect=self.effect, explanation=text)
 
 
-async def load(server: Server) -> list[OpenChange]:
+async def load(server: AnyServer) -> list[OpenChange]:
     """Return the open changes. Call this before the plan is made, so that one which ends meanwhile is not missed."""
     if not server.is_own:
         return []

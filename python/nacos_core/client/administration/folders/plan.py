@@ -18,7 +18,7 @@ from nacos_core.client.administration.folders.values import ValuePlan
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config, DecryptedConfig, split_tags, stored_type
-from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
@@ -163,13 +163,13 @@ def _has_configs(folder: SeedFolder, namespace: str) -> bool:
     return namespace not in {DEFAULT_NAMESPACE, *folder.value_paths, *(key[0] for key in folder.seeds.services)}
 
 
-async def list_keys(server: Server, namespace: str) -> dict[Key, str]:
+async def list_keys(server: AnyServer, namespace: str) -> dict[Key, str]:
     """Return the MD5 of each configuration of a namespace; an empty one if the server does not list it."""
     pages = [page async for page in configs.list_configs(server, namespace)]
     return {(namespace, *key): listed.md5 for page in pages for key, listed in page.items()}
 
 
-async def read_configs(server: Server, listed: dict[Key, str]) -> dict[Key, Current]:
+async def read_configs(server: AnyServer, listed: dict[Key, str]) -> dict[Key, Current]:
     """Return those of these configurations that exist, with all attributes. They are of one namespace."""
     if not listed:
         return {}
@@ -209,7 +209,7 @@ def _read_foreign(config: Config, listed_md5: str) -> Current:
 
 
 async def make_plan(
-    server: Server,
+    server: AnyServer,
     folder: SeedFolder,
     namespaces: list[str],
     group: str,
@@ -238,7 +238,7 @@ async def make_plan(
 class _Planner:
     """Adds the differences between the configurations of a folder and those of a server to a plan."""
 
-    server: Server
+    server: AnyServer
     folder: SeedFolder
     plan: Plan
     group: str
@@ -304,7 +304,7 @@ class _Planner:
         self.plan.steps += [Step(key, current[key], None) for key in others if key in current]
 
 
-async def _check_names(server: Server, folder: SeedFolder, keys: list[Key]) -> None:
+async def _check_names(server: AnyServer, folder: SeedFolder, keys: list[Key]) -> None:
     """Let the server check the names of new configurations: it refuses to read those that it would not store."""
 
     async def find_mistake(key: Key) -> str:
@@ -321,7 +321,7 @@ async def _check_names(server: Server, folder: SeedFolder, keys: list[Key]) -> N
 
 
 async def _add_values(
-    server: Server, folder: SeedFolder, plan: Plan, namespaces: list[str], group: str, *, prunes: bool
+    server: AnyServer, folder: SeedFolder, plan: Plan, namespaces: list[str], group: str, *, prunes: bool
 ) -> None:
     changed = {each.key: each.new for each in plan.steps}
     plan.has_values = await server.has_values()
@@ -350,7 +350,7 @@ async def _add_values(
     plan.steps = await run_all(add_known, plan.steps)
 
 
-async def _has_applies(server: Server) -> bool:
+async def _has_applies(server: AnyServer) -> bool:
     try:
         await server.admin.request("GET", f"{APPLY_PATH}/list", {})
     except NotFound:
@@ -358,7 +358,7 @@ async def _has_applies(server: Server) -> bool:
     return True
 
 
-def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None, line_ends: str) -> Config:
+def complete(server: AnyServer, folder: SeedFolder, key: Key, old: Config | None, line_ends: str) -> Config:
     """Return the version that the folder asks for. Attributes that it does not manage are those of the old version."""
     base = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
     fields = _list_managed_fields(folder, key, base, line_ends)
@@ -391,7 +391,7 @@ def _removes_attribute(item: Collection[str] | None, name: str) -> bool:
     return item is not None and (name not in ("schema", "values") or name in item)
 
 
-def _is_equal_as_reported(server: Server, old: Config, fields: dict[str, Any]) -> bool:
+def _is_equal_as_reported(server: AnyServer, old: Config, fields: dict[str, Any]) -> bool:
     """Compare with another kind of server. A field that it does not report would differ after every apply."""
     if fields.get("values"):
         return False  # it has no templates, and ``_add_values`` says so
@@ -401,7 +401,7 @@ def _is_equal_as_reported(server: Server, old: Config, fields: dict[str, Any]) -
     return all(getattr(old, name) == value for name, value in fields.items() if name not in ignored)
 
 
-def _list_unreported(server: Server) -> tuple[str, ...]:
+def _list_unreported(server: AnyServer) -> tuple[str, ...]:
     if server.is_rnacos:
         return "type", *ATTRIBUTES
     return _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
