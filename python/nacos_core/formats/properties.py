@@ -68,7 +68,8 @@ class Entry(NamedTuple):
 
 def scan(text: str, tolerance: Tolerance = Tolerance.NONE) -> Iterator[Entry | Comments]:
     """Yield the properties and the comments in their order. Java accepts every text."""
-    for found in (_next_lenient_line if tolerance is Tolerance.ANY else _next_line).finditer(text):
+    pattern = _next_lenient_line if tolerance is Tolerance.ANY else _next_line
+    for found in pattern.finditer(text):
         if found["comments"]:
             yield Comments(*found.span("comments"))
         elif found["name"] is not None:

@@ -66,6 +66,11 @@ class Node(msgspec.Struct, eq=False):
         return list(zip(self.children[::2], self.children[1::2], strict=True))
 
     @property
+    def items(self) -> Sequence["Node"]:
+        """The items of a list."""
+        return self.children if self.kind == "list" else ()
+
+    @property
     def original(self) -> "Node":
         """The target of an alias, or else the node itself. A visit of each original bounds the work for aliases."""
         return self.target or self

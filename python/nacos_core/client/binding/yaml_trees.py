@@ -80,7 +80,8 @@ class _Reader:
     def _list_merged(self, node: Node) -> list[tuple[Scalar, object]]:
         tree = self.read(node)
         merged: list[tuple[Scalar, object]] = []
-        for source in tree if isinstance(tree, list) else [tree]:
+        sources = tree if isinstance(tree, list) else [tree]
+        for source in sources:
             if not isinstance(source, dict):
                 raise Malformed.within(self._text, node.start, "<< needs a mapping or a list of mappings")
             merged += source.items()

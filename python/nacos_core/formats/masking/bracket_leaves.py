@@ -57,7 +57,7 @@ class _Walk:
         if node.kind == "scalar":
             self.leaves.append(Leaf(path, *self._pass_scalar(node), node.text, "text" if node.style else "bare"))
             return
-        for number, item in enumerate(node.children if node.kind == "list" else ()):
+        for number, item in enumerate(node.items):
             self.skip_to(item.start, path)
             self.add(item, path.item(number))
         for key, value in node.pairs:

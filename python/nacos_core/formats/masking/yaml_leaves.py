@@ -64,7 +64,7 @@ class _Walk:
             self._anchored[node] = range(first, len(self.leaves))
 
     def _add_children(self, node: Node, path: Path) -> None:
-        for number, item in enumerate(node.children if node.kind == "list" else ()):
+        for number, item in enumerate(node.items):
             self.add(item, path.item(number), path)
         for key, value in node.pairs:
             # A key that is more than a text may be a password that lacks its quotes.

@@ -154,7 +154,8 @@ class _Document:
         return [*own.values(), *inherited]
 
     def _merge(self, value: Node) -> Iterator[_Entry]:
-        for source in _list_items(value) if value.kind == "list" else [value]:
+        sources = _list_items(value) if value.kind == "list" else [value]
+        for source in sources:
             if source.kind != "mapping":
                 raise self._refuse(value, "<< needs a mapping or a list of mappings")
             if source in self._entries:
