@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.rollout_defaults import RolloutPlan
+
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
 Spelling: TypeAlias = Literal["auto", "kept", "text", "json"]
 
@@ -43,3 +45,71 @@ class KeyChange(msgspec.Struct, rename="camel"):
     """None if the key is new."""
     after: ConfigKey | None
     """None if the key is removed."""
+
+
+class KeyEvent(msgspec.Struct, rename="camel"):
+    """A change of one key in the past."""
+
+    change_id: str
+    time: int
+    """In milliseconds since 1970."""
+    user: str
+    message: str
+    before: ConfigKey | None
+    """None if the change added the key."""
+    after: ConfigKey | None
+    """None if it removed the key, or the whole configuration."""
+
+
+class KeyReach(msgspec.Struct, rename="camel"):
+    """How far back an answer about the past of keys reaches."""
+
+    since: int
+    """No change after this time is missing. In milliseconds since 1970."""
+    is_complete: bool
+    """No earlier change could add anything to the answer."""
+    reason: str
+    """Why it reaches no further, as a sentence for people."""
+
+
+class KeyList(msgspec.Struct, rename="camel"):
+    """The keys of a configuration, in their order."""
+
+    format: str
+    keys: list[ConfigKey]
+    last_changes: dict[str, KeyEvent] = {}
+    """By key, if they were asked for. A key that is missing here has not changed within ``reach``."""
+    reach: KeyReach | None = None
+
+
+class KeyHistory(msgspec.Struct, rename="camel"):
+    """The changes of one key, newest first."""
+
+    key: str
+    events: list[KeyEvent]
+    reach: KeyReach
+
+
+class KeysRequest(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    """The body of a request that changes keys."""
+
+    edits: list[KeyEdit]
+    plan: RolloutPlan | None = None
+    """Makes the change in steps."""
+    expected: dict[str, ConfigKey | None] = {}
+    """Keys as the caller saw them; None for a missing one. The change is refused if one differs now.
+    Masked values are not compared."""
+
+
+class KeysChanged(msgspec.Struct, rename="camel"):
+    """The result of a change of keys."""
+
+    change_id: str
+    """Empty if nothing was written."""
+    state: Literal["done", "running", "unchanged", "checked"]
+    """`running` is a change in steps, and `checked` a dry run that would change something."""
+    changes: list[KeyChange]
+    """With masks."""
+    difference: str
+    """A unified difference of the content, with masks."""
+    warnings: list[str]
