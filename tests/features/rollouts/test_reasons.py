@@ -55,7 +55,9 @@ def test_each_code_is_produced_with_its_arguments():
 def test_no_reason_is_written_in_english():
     for name, call in find_calls():
         given = [each.value for each in call.keywords if each.arg == "reason"]
-        for argument in [*given, *call.args] if name in TAKERS_OF_REASONS else given:
+        if name in TAKERS_OF_REASONS:
+            given += call.args
+        for argument in given:
             texts = [each.value for each in ast.walk(argument) if isinstance(each, ast.Constant)]
             sentences = [each for each in texts if re.search(r"\w \w", re.sub(r"`.*`", "", str(each)))]
             assert not sentences, ast.unparse(call)
