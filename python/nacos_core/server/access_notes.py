@@ -1,8 +1,9 @@
 """Notes for the access report about needs that are no permissions. The core notes missing permissions itself."""
 
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.access_subject import Subject
 from nacos_core.errors import ConfigRefused, OverQuota, ParameterRefused
 from nacos_core.replication.versions import MembersTooOld
 
@@ -13,23 +14,6 @@ Request: TypeAlias = HttpRequest | GrpcRequest
 
 LOGIN: Final = "a valid login"
 _PATHS_WITH_INPUT: Final = tuple(f"/nacos/{each}/" for each in ("v1/cs", "v1/ns", "v2/cs", "v2/ns", "v3/client"))
-
-
-class Subject(NamedTuple):
-    """A client with one of its needs. The core stores these texts in this order, and also notes permissions so."""
-
-    application: str = ""
-    address: str = ""
-    user: str = ""
-    action: str = ""
-    """Of a missing permission. It is empty for any other need."""
-    kind: str = ""
-    """The type of the resource of a permission, or else the kind of the need, such as ``dns``."""
-    namespace: str = ""
-    group: str = ""
-    """For the kind ``role`` the missing role, and for ``input`` the reason of the refusal."""
-    name: str = ""
-    """Of the resource. A need without a kind is described here."""
 
 
 def name_subject(

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.access_subject import Subject
 from nacos_core.common.names import READER_ROLE, Key
 from nacos_core.results.access import RefusedClient
-from nacos_core.server.access_notes import Subject
 
 if TYPE_CHECKING:
     from nacos_core._core import Access
