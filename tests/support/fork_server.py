@@ -24,7 +24,6 @@ LENGTH_BYTES = 4
 LIBRARIES = (
     "anyio._backends._asyncio",
     "encodings.idna",
-    "h11",
     "h2.connection",
     "httpcore",
     "httpx",

@@ -58,7 +58,8 @@ class Login:
         timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
         origin: str = "",
     ) -> None:
-        if password:  # load h11 now: no request has to wait for the import, and no forked process finds it half done
+        if password:  # load httpx now: no request has to wait for the import, and no forked process finds it half done
+            import_module("httpcore")
             import_module("nacos_core.client.http.location")
             import_module("nacos_core.client.http.exchange")
 

@@ -134,6 +134,8 @@ class Thread:
         self._ended: Outcome[int | None] = Outcome()
         """The id of the thread, if it has had greenlets."""
         if may_be_patched():
+            # The login needs it. It imports trio, which starts a process; gevent allows that only in the main thread.
+            import_module("httpcore")
             _prepare_hubs()
             _original(_thread, "start_new_thread")(self._run, (run,))
         else:

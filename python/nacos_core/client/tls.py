@@ -70,7 +70,6 @@ def tls_for(
     if cert_file is not None:
         for context in (http, grpc):
             _load_own(context, os.fspath(cert_file), None if key_file is None else os.fspath(key_file))
-    http.set_alpn_protocols(["http/1.1"])
     grpc.set_alpn_protocols(["h2"])
     ca_name, cert_name = (None if file is None else os.fspath(file) for file in (ca_file, cert_file))
     ca_option, cert_option = option_names

@@ -3,8 +3,6 @@
 Functions import the parts of a node where they use them, because commands for a running server must start fast.
 """
 
-import atexit
-import gc
 import logging
 import os
 import signal
@@ -28,11 +26,6 @@ if TYPE_CHECKING:
 
 
 _logger = logging.getLogger("nacos_core")
-
-_LASTING_TOOLS: Final = ("dev", "migrate", "run", "simulate", "sync")
-"""Their memory counts for more than their start."""
-_YOUNG_OBJECTS_COUNT: Final = 100_000
-"""Other commands collect garbage only after this number of new objects, which their imports do not reach."""
 
 
 class Companion(Protocol):
@@ -60,12 +53,9 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
         0: success; 1: the node failed, or the core is missing; 2: invalid settings. Commands have their own exit
         codes (``tools.shared.exit_codes``).
     """
-    owns_process = arguments is None
     arguments = put_command_first(sys.argv[1:] if arguments is None else arguments, TOOLS)
     try:
         if arguments and arguments[0] in TOOLS:
-            if owns_process and arguments[0] not in _LASTING_TOOLS:
-                _collect_less_garbage()
             return _use(arguments[0], arguments[1:])
         from nacos_core.tools.program import Program, build_serve
 
@@ -105,12 +95,6 @@ def _report_failure(reason: str, log_format: str) -> None:
         _logger.critical(reason)
     else:
         output_of(sys.stderr).write_line(f"nacos-core: {reason}")
-
-
-def _collect_less_garbage() -> None:
-    """Spare a short command the scans of its modules, which free nearly nothing."""
-    gc.set_threshold(_YOUNG_OBJECTS_COUNT)
-    atexit.register(gc.freeze)  # otherwise the interpreter scans and frees all objects before it ends
 
 
 def _use(tool: str, arguments: list[str]) -> int:

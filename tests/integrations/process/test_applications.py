@@ -329,7 +329,7 @@ def test_fork_finds_no_half_done_import_or_step(node: NodeThread) -> None:
         import os, sys, threading, time, nacos_core
 
         client = nacos_core.connect("{closed_address()}", username="ann", password="a long password")
-        print("h11" in sys.modules, flush=True)
+        print("httpcore" in sys.modules, flush=True)
         has_begun, done = threading.Event(), []
         client._background._loop.call_soon_threadsafe(lambda: done.append(has_begun.set() or time.sleep(1.5)))
         has_begun.wait()

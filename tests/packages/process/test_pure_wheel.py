@@ -105,7 +105,7 @@ def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         described = email.message_from_bytes(archive.read(f"nacos_core-{nacos_core.__version__}.dist-info/METADATA"))
     needed = {each.partition(">")[0] for each in described.get_all("Requires-Dist", []) if "extra" not in each}
-    assert needed == {"anyio", "click", "h11", "h2", "httpx", "jinja2", "msgspec", "python-dotenv", "pyyaml", "rich"}
+    assert needed == {"anyio", "click", "h2", "httpx", "jinja2", "msgspec", "python-dotenv", "pyyaml", "rich"}
 
 
 @pytest.mark.thorough

@@ -1,4 +1,4 @@
-"""Sends many small GET requests, as for a migration. ``http.client`` in a thread needs less than half of h11's time."""
+"""Sends many small GET requests, as for a migration. ``http.client`` in a thread is much faster than httpx."""
 
 import http.client
 from collections.abc import Iterable, Mapping

@@ -1,146 +1,31 @@
-"""One connection of HTTP/1.1, whose protocol the library ``h11`` speaks.
+"""Sends requests with httpx. Other modules import this one only by need, because httpx takes long to import."""
 
-httpx would do the same job, but it imports trio and rich wherever they are installed. That doubles the time of a
-command.
-"""
-
-import zlib
-from collections.abc import Callable
-from contextlib import suppress
+import ssl
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from typing import Final
+from urllib.parse import quote
 
-import anyio
-import h11
-from anyio.abc import ByteStream, SocketAttribute
+import httpx
 
-from nacos_core.client.http.requests import HttpFailure
+from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
-from nacos_core.system.platforms import PLATFORM
 
 _CHUNK_BYTES: Final = 64 * 1024
-_HEAD_BYTES_MAX: Final = 100 * 1024
-_IDLE_SECONDS_MAX: Final = 5.0
-"""An older connection is not used again: its server may close it at the moment in which a write is sent."""
-_STREAM_ERRORS: Final = (OSError, anyio.BrokenResourceError, anyio.ClosedResourceError, anyio.EndOfStream)
-
-
-class Connection:
-    """A connection, which carries one request at a time."""
-
-    def __init__(self, stream: ByteStream, origin: str) -> None:
-        self.origin = origin
-        self.silence_seconds = 0.0
-        self._stream = stream
-        self._protocol = h11.Connection(h11.CLIENT, max_incomplete_event_size=_HEAD_BYTES_MAX)
-        self._idle_since = 0.0
-
-    async def exchange(
-        self,
-        method: str,
-        target: str,
-        headers: list[tuple[str, str]],
-        body: bytes,
-        progress: Callable[[int, int], object] | None,
-    ) -> "Response":
-        """Send a request, and return the response as soon as its head has arrived."""
-        try:
-            fields = [(name.encode(), value.encode()) for name, value in headers]
-            request = h11.Request(method=method, target=target, headers=fields)
-        except (h11.LocalProtocolError, UnicodeError):  # their texts would show a token
-            raise HttpFailure("a header has characters that HTTP does not allow", was_sent=False) from None
-        await self._send(request, body, progress)
-        head = await self.receive()
-        while isinstance(head, h11.InformationalResponse):
-            head = await self.receive()
-        assert isinstance(head, h11.Response), "h11 raises for anything else"
-        return Response(head, self)
-
-    async def _send(self, head: h11.Request, body: bytes, progress: Callable[[int, int], object] | None) -> None:
-        """Send a request. A server may refuse it and close before its end, so a failed write is left to the read."""
-        data = self._protocol.send(head) or b""
-        for start in range(0, len(body) or 1, _CHUNK_BYTES):
-            chunk = body[start : start + _CHUNK_BYTES]
-            data += self._protocol.send(h11.Data(chunk)) or b""
-            if not await self._write(data):
-                return
-            data = b""
-            if progress:
-                progress(start + len(chunk), len(body))
-        self._protocol.send(h11.EndOfMessage())  # no bytes, because the head has the length
-
-    async def _write(self, data: bytes) -> bool:
-        """Return whether the server has taken the bytes."""
-        with anyio.move_on_after(self.silence_seconds):
-            try:
-                await self._stream.send(data)
-            except (anyio.BrokenResourceError, ConnectionError):
-                return False
-            except _STREAM_ERRORS as error:
-                raise HttpFailure(str(error) or "the connection was closed") from error
-            return True
-        raise HttpFailure("timed out", is_timeout=True)
-
-    async def receive(self) -> object:
-        """Return the next event of the response."""
-        try:
-            while (event := self._protocol.next_event()) is h11.NEED_DATA:
-                data = await self._read()
-                if not data and self._protocol.their_state is h11.SEND_RESPONSE:
-                    raise HttpFailure("Server disconnected without sending a response.")
-                self._protocol.receive_data(data)
-        except h11.RemoteProtocolError as error:
-            raise HttpFailure(str(error)) from None
-        return event
-
-    async def _read(self) -> bytes:
-        """Return the next bytes; none at the end of the connection."""
-        with anyio.move_on_after(self.silence_seconds):
-            try:
-                return await self._stream.receive(_CHUNK_BYTES)
-            except anyio.EndOfStream:
-                return b""
-            except _STREAM_ERRORS as error:
-                raise HttpFailure(str(error) or "the connection was closed") from error
-        raise HttpFailure("timed out", is_timeout=True)
-
-    def make_idle(self) -> bool:
-        """Prepare the next request. Return False if the last exchange is incomplete, or has ended the connection."""
-        is_done = self._protocol.our_state is h11.DONE and self._protocol.their_state is h11.DONE
-        surplus, _ = self._protocol.trailing_data
-        if not is_done or surplus:
-            return False
-        self._protocol.start_next_cycle()
-        self._idle_since = anyio.current_time()
-        return True
-
-    def is_stale(self) -> bool:
-        """Return whether an idle connection is too old, or its server has closed it."""
-        if anyio.current_time() - self._idle_since > _IDLE_SECONDS_MAX:
-            return True
-        descriptor = self._stream.extra(SocketAttribute.raw_socket).fileno()
-        return descriptor < 0 or PLATFORM.is_readable(descriptor)  # between two requests, only the end can arrive
-
-    async def aclose(self) -> None:
-        """Close the connection, also in a cancelled task."""
-        with anyio.CancelScope(shield=True), suppress(*_STREAM_ERRORS):
-            await self._stream.aclose()
 
 
 class Response:
     """A response whose head has arrived."""
 
-    def __init__(self, head: h11.Response, connection: Connection) -> None:
-        self.status = head.status_code
-        self.headers = {name.decode(): value.decode(errors="replace") for name, value in head.headers}
+    def __init__(self, response: httpx.Response) -> None:
+        self.status = response.status_code
+        self.headers = dict(response.headers.items())
         """By their names in lower case."""
-        self.cookies = dict(_read_cookie(value) for name, value in head.headers if name == b"set-cookie")
         self.body = b""
         """Empty until ``read``."""
-        self._connection = connection
-        self._has_ended = False
-        is_packed = self.headers.get("content-encoding", "").lower() == "gzip"
-        self._unpacker = zlib.decompressobj(zlib.MAX_WBITS | 16) if is_packed else None
+        self._response = response
+        self._chunks: AsyncIterator[bytes] | None = None
 
     @property
     def text(self) -> str:
@@ -149,13 +34,9 @@ class Response:
 
     async def receive(self) -> bytes:
         """Return the next part of the body; no bytes at its end."""
-        while not self._has_ended:
-            event = await self._connection.receive()
-            if not isinstance(event, h11.Data):
-                self._has_ended = True
-            elif chunk := self._unpack(bytes(event.data)):
-                return chunk
-        return b""
+        self._chunks = self._chunks or self._response.aiter_bytes()
+        with _translate_errors():
+            return await anext(self._chunks, b"")
 
     async def read(self) -> bytes:
         """Receive the rest of the body, and return all of it."""
@@ -165,31 +46,61 @@ class Response:
         self.body = b"".join(chunks)
         return self.body
 
-    def _unpack(self, data: bytes) -> bytes:
+
+class Pool:
+    """The connections of one client. It keeps cookies, with which a load balancer keeps a client at one server."""
+
+    def __init__(self, tls: Tls | None, headers: Mapping[str, str]) -> None:
+        self._client = httpx.AsyncClient(headers=headers, trust_env=False, verify=http_context(tls))
+
+    async def aclose(self) -> None:
+        """Close all connections."""
+        await self._client.aclose()
+
+    @asynccontextmanager
+    async def stream(
+        self, server: ServerAddress, request: Request, silence_seconds: float, connect_seconds: float
+    ) -> AsyncIterator[Response]:
+        """Provide the response as soon as its head has arrived."""
+        with _translate_errors():
+            built = self._build(server, request, httpx.Timeout(silence_seconds, connect=connect_seconds))
+            response = await self._client.send(built, stream=True)
         try:
-            return data if self._unpacker is None else self._unpacker.decompress(data)
-        except zlib.error as error:
-            raise HttpFailure(f"the response cannot be unpacked: {error}") from None
+            yield Response(response)
+        finally:
+            await response.aclose()
+
+    def _build(self, server: ServerAddress, request: Request, timeout: httpx.Timeout) -> httpx.Request:
+        headers = {name.encode(): value.encode() for name, value in request.headers.items()}
+        content: bytes | AsyncIterator[bytes] | None = request.body or None
+        if request.body and request.progress:
+            headers[b"Content-Length"] = b"%d" % len(request.body)
+            content = _report_chunks(request.body, request.progress)
+        return self._client.build_request(
+            request.method,
+            server.origin + quote(server.path_of(request.path), safe="/%:@+=,"),
+            params=request.query or None,
+            data=request.form or None,
+            content=content,
+            headers=headers,
+            timeout=timeout,
+        )
 
 
-def _read_cookie(header: bytes) -> tuple[str, str]:
-    name, _, value = header.decode(errors="replace").partition(";")[0].partition("=")
-    return name.strip(), value.strip()
+async def _report_chunks(body: bytes, progress: Callable[[int, int], object]) -> AsyncIterator[bytes]:
+    for start in range(0, len(body), _CHUNK_BYTES):
+        yield body[start : start + _CHUNK_BYTES]
+        progress(min(start + _CHUNK_BYTES, len(body)), len(body))
 
 
-async def connect(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> Connection:
-    """Open a connection, or raise ``HttpFailure``."""
-    with anyio.move_on_after(timeout_seconds):
-        try:
-            return Connection(await _open_stream(server, tls), server.origin)
-        except (*_STREAM_ERRORS, UnicodeError) as error:
-            raise HttpFailure(str(error) or "the connection was closed", was_sent=False) from error
-    raise HttpFailure("timed out", was_sent=False, is_timeout=True)
-
-
-async def _open_stream(server: ServerAddress, tls: Tls | None) -> ByteStream:
-    if not server.is_secure:
-        return await anyio.connect_tcp(server.host, server.http_port)
-    # Many servers omit the closing message of TLS. The length of a response shows if it is truncated.
-    context = http_context(tls)
-    return await anyio.connect_tcp(server.host, server.http_port, ssl_context=context, tls_standard_compatible=False)
+@contextmanager
+def _translate_errors() -> Iterator[None]:
+    try:
+        yield
+    except (httpx.LocalProtocolError, UnicodeError):  # their texts would show a token
+        raise HttpFailure("a header has characters that HTTP does not allow", was_sent=False) from None
+    except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
+        is_timeout = isinstance(error, httpx.TimeoutException)
+        was_sent = not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
+        text = "timed out" if is_timeout else str(error) or "the connection was closed"
+        raise HttpFailure(text, was_sent=was_sent, is_timeout=is_timeout) from error

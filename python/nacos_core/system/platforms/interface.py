@@ -1,7 +1,6 @@
 """What the package needs from an operating system. A method with a body is the answer of most systems."""
 
 import os
-import select
 import signal
 import socket
 import subprocess
@@ -181,14 +180,6 @@ class Platform(ABC):
     def find_descriptors(self) -> Iterator[tuple[int, os.stat_result]]:
         """Yield the open files and sockets that a fork would inherit."""
         yield from ()
-
-    def is_readable(self, descriptor: int) -> bool:
-        """Return whether a socket has received bytes, or the end of its connection."""
-        if not hasattr(select, "poll"):
-            return bool(select.select([descriptor], [], [], 0)[0])
-        poll = select.poll()  # ``select`` refuses descriptors from 1024 on
-        poll.register(descriptor, select.POLLIN)
-        return bool(poll.poll(0))
 
     def describe_socket_error(self, error: OSError, number: int) -> str:
         """Return the text for the number of an error."""
