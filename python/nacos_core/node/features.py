@@ -17,6 +17,7 @@ from nacos_core.features.config import feature as config
 from nacos_core.features.console import feature as console
 from nacos_core.features.dns import feature as dns
 from nacos_core.features.encryption import feature as encryption
+from nacos_core.features.keys import feature as keys
 from nacos_core.features.locks import feature as locks
 from nacos_core.features.members import feature as members
 from nacos_core.features.memory import feature as memory
@@ -51,6 +52,7 @@ FEATURES: Final = (
     rollouts.FEATURE,
     review.FEATURE,
     changes.FEATURE,
+    keys.FEATURE,
     locks.FEATURE,
     ai.FEATURE,
     webhooks.FEATURE,

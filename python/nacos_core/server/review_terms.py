@@ -1,11 +1,11 @@
 """How a request asks for a review instead of a change, and how it is answered (docs/reference/review.md)."""
 
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 from urllib.parse import parse_qsl
 
 from nacos_core._core import GrpcRequest, HttpRequest
-from nacos_core.errors import Coded, NacosCoreError
+from nacos_core.errors import Coded, ConfigRefused, NacosCoreError
 
 REVIEW_HEADER: Final = "nacos-review"
 """Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
@@ -20,9 +20,16 @@ class Submitted(NacosCoreError, Coded):
 
     def __init__(self, id: int, state: str, change_id: str, text: str, warnings: Sequence[str] = ()) -> None:
         super().__init__(text)
-        self.data = {"id": id, "state": state, "changeId": change_id}
+        self.data: dict[str, Any] = {"id": id, "state": state, "changeId": change_id}
         if warnings:
             self.data["warnings"] = list(warnings)
+
+    def with_warnings(self, warnings: Sequence[str]) -> "Submitted":
+        """Add warnings to the text and the data, and return this answer."""
+        if warnings:
+            self.args = (str(self) + "".join(f" ({text})" for text in warnings),)
+            self.data["warnings"] = [*warnings, *self.data.get("warnings", ())]
+        return self
 
 
 def wants_review(request: HttpRequest | GrpcRequest) -> bool:
@@ -43,3 +50,11 @@ def read_terms(request: HttpRequest | GrpcRequest) -> Mapping[str, str]:
     if query is not None:
         return {"review": "", **parameters, **dict(parse_qsl(query))}
     return {} if parameters.keys().isdisjoint(_NAMES) else parameters
+
+
+def read_number(terms: Mapping[str, str], name: str) -> int | None:
+    """Return an id or a time among the terms. Raise ``ConfigRefused`` if it is no number."""
+    text = terms.get(name)
+    if text and not (text.isascii() and text.isdecimal() and len(text) <= 18):  # it fits into 64 bits
+        raise ConfigRefused(f"parameter '{name}' is {text[:40]!r}, it must be a whole number")
+    return int(text) if text else None

@@ -28,6 +28,7 @@ from nacos_core.server.receipts import Receipts, Warn
 
 if TYPE_CHECKING:
     from nacos_core.common.rollout_defaults import RolloutPlan
+    from nacos_core.results.keys import KeyEdit
     from nacos_core.server.background import Background
 
 Request: TypeAlias = HttpRequest | GrpcRequest
@@ -138,6 +139,8 @@ class Write(msgspec.Struct, eq=False):
     """Wraps the command for the log, so that it names the change that it belongs to."""
     warnings: tuple[str, ...] = ()
     """For the sender of a write with a plan."""
+    key_edits: "tuple[KeyEdit, ...]" = ()
+    """Its content was computed by these. A request for review remembers them."""
     on_applied: Callable[[], None] | None = None
     """Sees the state right after the entry of this write. See ``Observed``."""
 
@@ -293,18 +296,19 @@ class Writes:
         plan: "RolloutPlan | None" = None,
         label: Label | None = None,
         warnings: list[str] | None = None,
+        key_edits: "tuple[KeyEdit, ...]" = (),
     ) -> list[Result]:
         """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
 
         Args:
             is_last: returns True for a result after which no further command is started. Those have no result.
-            plan, label: as in ``Write``.
+            plan, label, key_edits: as in ``Write``.
             warnings: gets those of the writes.
 
         Raises:
             NacosCoreError: a step has refused them all, or stored them for review. None was applied.
         """
-        waiting = await self._check_all(commands, "request", request, plan, label)
+        waiting = await self._check_all(commands, "request", request, plan, label, key_edits)
         if warnings is not None:
             warnings += (text for each in waiting for text in each.warnings)
         waiting.reverse()  # each write is freed once it is made: freeing all at once would block other tasks
@@ -335,12 +339,14 @@ class Writes:
         request: Request | None,
         plan: "RolloutPlan | None" = None,
         label: Label | None = None,
+        key_edits: "tuple[KeyEdit, ...]" = (),
     ) -> list[Write]:
         writes: list[Write] = []
         later = self._after_bulk_checks[origin]
 
         def add(command: Command) -> None:
-            writes.append(Write(command, origin, request, _ignore, iter(later), plan=plan, label=label))
+            write = Write(command, origin, request, _ignore, iter(later), plan=plan, label=label, key_edits=key_edits)
+            writes.append(write)
 
         await self._background.for_each(commands, add)
         for check_all in self._bulk_checks[origin]:

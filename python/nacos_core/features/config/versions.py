@@ -7,6 +7,7 @@ import msgspec
 from nacos_core.domain.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.formats.content_types import DEFAULT_TYPE
+from nacos_core.formats.keys.messages import Stored
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
@@ -42,6 +43,14 @@ def read_version(view: "ConfigView | None") -> Version | None:
         return None
     fields = {"type": view.type, DATA_KEY: view.encrypted_data_key, **by_api_name(view.attributes())}
     return build_version(view.content, None, fields)
+
+
+def to_stored(version: "Version | ConfigView") -> Stored:
+    """Return a version for the process that reads keys."""
+    if isinstance(version, Version):
+        fields = version.fields
+        return Stored(version.content, fields.get("type", ""), "values" in fields, DATA_KEY in fields)
+    return Stored(version.content, version.type, bool(version.values), bool(version.encrypted_data_key))
 
 
 def build_version(content: bytes, old: Version | None, fields: dict[str, str | None]) -> Version:

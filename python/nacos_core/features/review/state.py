@@ -20,6 +20,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Refusal, find_resources, walk
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.keys import KeyEdit
 from nacos_core.results.reviews import Stage
 
 if TYPE_CHECKING:
@@ -64,6 +65,15 @@ class Protection(msgspec.Struct, frozen=True, array_like=True):
     groups: list[str]
 
 
+class Keyed(msgspec.Struct, frozen=True, array_like=True):
+    """The keys that a request changes in one configuration. Its content follows the changes of other keys."""
+
+    key: Key
+    edits: tuple[KeyEdit, ...]
+    conflict_md5: str = ""
+    """Of a content on which the edits would not do the same. While that is its base, the request is outdated."""
+
+
 class Request(msgspec.Struct, frozen=True, array_like=True):
     """A change that waits for review, or was decided."""
 
@@ -90,6 +100,8 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
     bytes_count: int = 0
     computed_keys: tuple[Key, ...] = ()
     """The edits that suit only their base (``bases``). It stays empty before ``BASES_VERSION``."""
+    keyed: tuple[Keyed, ...] = ()
+    """Those of them that were computed from edits of keys. A closed request has none."""
 
     @property
     def name(self) -> str:

@@ -22,9 +22,9 @@ def load_program() -> HelperProgram:
     return HelperProgram("nacos_core.formats.validation.schema_process", "the validation process")
 
 
-def choose_limits(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> Limits:
-    """Return the limits of the process."""
-    return Limits(SCHEMA_CPU_SECONDS, memory_bytes)
+def choose_limits() -> Limits:
+    """Return the limits of the process for a command."""
+    return Limits(SCHEMA_CPU_SECONDS, SCHEMA_MEMORY_BYTES)
 
 
 def write_request(subject: Subject) -> bytes:

@@ -5,8 +5,8 @@ from typing import Final
 import msgspec
 import trio
 
-from nacos_core.features.config.tasks.validation import choose_memory_bytes
 from nacos_core.formats.comparison.messages import ComparedKeys, Comparison
+from nacos_core.server.helper_processes import choose_memory_bytes
 from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter
 from nacos_core.system.platforms import PLATFORM
 

@@ -27,15 +27,13 @@ from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
 from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal
-from nacos_core.system.resources import memory_bytes_max
+from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.writes import Request, Write
     from nacos_core.system.services import OpenProcess
 
-SCHEMA_MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
-"""The libraries need about half of this."""
 SCHEMA_ANSWER_SECONDS: Final = 15.0
 """Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
 SCHEMA_LOOKS_COUNT: Final = 256
@@ -57,79 +55,24 @@ Done = Callable[[NacosCoreError | None], None]
 Check = Callable[["SchemaProcess"], Awaitable[NacosCoreError | None]]
 
 
-class _NoAnswer(Exception):
-    """The process did not answer. The message says why."""
-
-
-class SchemaProcess:
-    """A validation process. It starts when needed, and again after it has ended. It runs one check at a time."""
+class SchemaProcess(KeptProcess):
+    """A validation process."""
 
     def __init__(self, open_process: "OpenProcess") -> None:
-        self._open_process = open_process
-        self._program = protocol.load_program()
-        self._process: trio.Process | None = None
+        super().__init__(protocol.load_program(), open_process, protocol.SCHEMA_CPU_SECONDS)
 
     async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
             return ValidationResult.SCHEMA, _LIBRARY_MISSING
         try:
-            return protocol.read_answer(await self._ask(protocol.write_request(subject)))
-        except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
-            return ValidationResult.UNKNOWN, str(error)
-
-    async def close(self) -> None:
-        """End the process."""
-        process, self._process = self._process, None
-        if process is not None:
-            process.kill()
-            with trio.CancelScope(shield=True):
-                await process.wait()
-                for pipe in (process.stdin, process.stdout):
-                    assert pipe is not None, "both pipes are open"
-                    await pipe.aclose()
-
-    async def _ask(self, request: bytes) -> bytes:
-        if self._process is None:
-            limits = protocol.choose_limits(choose_memory_bytes())
-            self._process = await self._program.start(self._open_process, limits)
-            request = self._program.first_line + request
-        is_answered = False
-        try:
             with trio.move_on_after(SCHEMA_ANSWER_SECONDS):
-                answer = await _exchange(self._process, request)
-                is_answered = True
-                return answer
-            raise _NoAnswer(f"the validation process did not respond within {SCHEMA_ANSWER_SECONDS:g} s")
-        finally:
-            if not is_answered:
-                await self.close()
-
-
-def choose_memory_bytes() -> int:
-    """Return the address space for a process that parses contents."""
-    return min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
-
-
-async def _exchange(process: trio.Process, request: bytes) -> bytes:
-    assert process.stdin is not None, "both pipes are open"
-    try:
-        await process.stdin.send_all(request)
-        head = await _receive(process, protocol.LENGTH_BYTES)
-        return await _receive(process, int.from_bytes(head, "big"))
-    except trio.BrokenResourceError:
-        raise _NoAnswer(protocol.explain_exit(await process.wait())) from None
-
-
-async def _receive(process: trio.Process, count: int) -> bytes:
-    assert process.stdout is not None, "both pipes are open"
-    received = bytearray()
-    while len(received) < count:
-        chunk = await process.stdout.receive_some(count - len(received))
-        if not chunk:
-            raise trio.BrokenResourceError
-        received += chunk
-    return bytes(received)
+                return protocol.read_answer(await self.ask(protocol.write_request(subject)))
+        except ProcessEnded as ended:
+            return ValidationResult.UNKNOWN, protocol.explain_exit(ended.code)
+        except (OSError, *DECODING_ERRORS) as error:
+            return ValidationResult.UNKNOWN, str(error)
+        return ValidationResult.UNKNOWN, f"the validation process did not respond within {SCHEMA_ANSWER_SECONDS:g} s"
 
 
 class _Queue:

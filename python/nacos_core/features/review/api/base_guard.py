@@ -28,6 +28,8 @@ def find_bases(write: "Write") -> list[Base]:
     if not isinstance(request, HttpRequest):
         return list(list_bases(command, is_computed=None))
 
+    if request.path.endswith("/cs/config/key"):  # the server has computed the content, whatever the sender says
+        return list(list_bases(command, is_computed=True))
     if said := request.parameters.get("keepBase", "").lower():
         if said not in ("true", "false"):
             raise ConfigRefused(f"parameter 'keepBase' is {said[:40]!r}, it must be true or false")

@@ -41,7 +41,7 @@ from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import MembersTooOld, VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
-from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_terms, wants_review
+from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_number, read_terms, wants_review
 from nacos_core.server.writes import PlainWrites, Write
 from nacos_core.system.clock import timestamp
 
@@ -274,7 +274,7 @@ def _read_wish(context: "Context", request: "Request") -> _Wish:
         user = author_of(context, request, terms.get("srcUser") or terms.get("src_user")) or ""
     else:
         user = require_user(context, request)
-    id, at_ms = _read_number(terms, "reviewId") or 0, _read_number(terms, "reviewAt")
+    id, at_ms = read_number(terms, "reviewId") or 0, read_number(terms, "reviewAt")
     if stage == "scheduled" and not at_ms:
         raise ConfigRefused("a scheduled change needs its time: parameter 'reviewAt', in milliseconds since 1970")
     check_time(context, at_ms)
@@ -371,10 +371,3 @@ def _require_message(terms: Mapping[str, str], meaning: str) -> str:
     if message := read_message(terms.get("changeMessage")):
         return message
     raise ConfigRefused(f"the change needs a message (parameter 'changeMessage') that says {meaning}")
-
-
-def _read_number(terms: Mapping[str, str], name: str) -> int | None:
-    text = terms.get(name)
-    if text and not (text.isascii() and text.isdecimal() and len(text) <= 18):  # it fits into 64 bits
-        raise ConfigRefused(f"parameter '{name}' is {text[:40]!r}, it must be a whole number")
-    return int(text) if text else None

@@ -1,0 +1,1 @@
+"""Single keys of configurations (docs/reference/keys.md)."""

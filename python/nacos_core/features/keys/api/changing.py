@@ -1,0 +1,187 @@
+"""The endpoint that sets and removes keys. It computes a whole content, and writes it if its base is still there."""
+
+from typing import Final
+from weakref import WeakValueDictionary
+
+import msgspec
+import trio
+
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import IS_TEMPLATE
+from nacos_core.domain.config.rules import read_message
+from nacos_core.domain.rollouts.plan import parse_plan
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
+from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, describe_items
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.versions import Version, to_stored
+from nacos_core.features.keys.api.parameters import CONFIG, paths, refuse_absent
+from nacos_core.features.keys.starts import Later, Start, find_start
+from nacos_core.features.values.state import Values
+from nacos_core.formats.keys.editing import EDITS_COUNT_MAX, check_edits
+from nacos_core.formats.keys.messages import EditedKeys, EditKeys
+from nacos_core.replication.commands import md5
+from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest
+from nacos_core.server.authorization import author_of, config_reader
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import POST, endpoint
+from nacos_core.server.key_reader import KeyReader
+from nacos_core.server.parameters import Body, Input, Parameters, composed, flag, optional_text, text
+from nacos_core.server.response_styles import RequestError
+from nacos_core.server.responses import CONFLICT, VALIDATION
+from nacos_core.server.review_terms import Submitted, read_number, read_terms, wants_review
+
+ATTEMPTS_COUNT_MAX: Final = 100
+"""How often a change is computed while other writers come first."""
+BODY_BYTES_MAX: Final = 2 * 1024 * 1024
+
+
+class Turns:
+    """Lets this member compute one change of a configuration at a time: all others would lose their base."""
+
+    def __init__(self) -> None:
+        self._locks = WeakValueDictionary[Key, trio.Lock]()
+
+    def find(self, config: Key) -> trio.Lock:
+        """Return the lock of a configuration. It lasts as long as a caller holds it or waits for it."""
+        return self._locks.setdefault(config, trio.Lock())
+
+
+class ChangeKeys(Parameters):
+    config: Key = CONFIG
+    body: bytes = composed(lambda call: call.request.body, body=Body(KeysRequest))
+    is_dry_run: bool = flag("dryRun", "Check the change and return its difference, but write nothing.")
+    message: str = text("changeMessage", "Reason for the change, for the history and the audit log.")
+    author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
+
+
+@endpoint(POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409))
+async def change_keys(call: Call, asked: ChangeKeys) -> KeysChanged:
+    """Set and remove keys of a configuration as one change. All other bytes stay."""
+    change = _Change(call, asked, _read_body(asked.body))
+    turn = call.context.own(Turns).find(asked.config)
+    async with turn:
+        await call.context.writes.confirm()  # "unchanged" and refusals must hold for the latest version
+        for _ in range(ATTEMPTS_COUNT_MAX):
+            if (answer := await change.attempt()) is not None:
+                return answer
+    why = f"other writers of {asked.config[2]} came first {ATTEMPTS_COUNT_MAX} times"
+    raise RequestError(409, CONFLICT, f"nothing was changed, because {why}: try again")
+
+
+def _read_body(body: bytes) -> KeysRequest:
+    if len(body) > BODY_BYTES_MAX:
+        raise ConfigRefused(f"a change of keys has at most {BODY_BYTES_MAX >> 20} MiB")
+    try:
+        wanted = msgspec.json.decode(body, type=KeysRequest)
+    except DECODING_ERRORS as error:
+        raise RequestError(400, VALIDATION, f"the body is not a change of keys in JSON: {error}") from None
+    check_edits(wanted.edits)
+    if len(wanted.expected) > EDITS_COUNT_MAX:
+        raise ConfigRefused(f"'expected' has at most {EDITS_COUNT_MAX} keys, not {len(wanted.expected)}")
+    if wanted.plan is not None:
+        parse_plan(wanted.plan.steps, wanted.plan.pause_seconds, wanted.plan.tolerance_percent)
+    return wanted
+
+
+class _Change:
+    """The change that one request asks for."""
+
+    def __init__(self, call: Call, asked: ChangeKeys, wanted: KeysRequest) -> None:
+        self._call, self._context, self._wanted = call, call.context, wanted
+        self._config, self._is_dry_run = asked.config, asked.is_dry_run
+        self._author, self._message = author_of(call.context, call.request, asked.author), read_message(asked.message)
+        self._later: Later | None = None
+        if wants_review(call.request):
+            terms = read_terms(call.request)
+            user = author_of(call.context, call.request, terms.get("srcUser") or terms.get("src_user")) or ""
+            self._later = Later(user, read_number(terms, "reviewId") or 0, read_number(terms, "reviewAt"))
+
+    async def attempt(self) -> KeysChanged | None:
+        """Compute the change and make it. Return None if another write came first, and nothing was written."""
+        start = self._find_start()
+        if start.version is None:
+            raise refuse_absent(self._config)
+        edited = await self._edit(start, start.version)
+        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(edited.warnings))
+        if edited.content.encode() == start.version.content:
+            return answer
+        command = self._build_command(start, start.version, edited.content)
+        try:
+            await (self._check(command, answer) if self._is_dry_run else self._write(command, start, answer))
+        except Submitted as submitted:
+            raise submitted.with_warnings(edited.warnings) from None
+        except (CommandRefused, ConfigRefused) as error:
+            if isinstance(error, CasMismatch) or self._find_start() != start:
+                return None
+            raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
+        return answer
+
+    def _find_start(self) -> Start:
+        return find_start(self._context.state, self._config, self._later)
+
+    async def _edit(self, start: Start, version: Version) -> EditedKeys:
+        namespace, _, data_id = self._config
+        known = self._context.state[Values].secret_texts(namespace)
+        if self._is_dry_run:  # a mask would confirm the guess of a named secret, and leave no trace
+            known = frozenset(each for each in known if each.encode() in version.content)
+        earlier = (start.kept_edits or ()) if start.is_outdated else ()
+        question = EditKeys(data_id, known, to_stored(version), earlier, self._wanted.edits, self._wanted.expected)
+        edited = await self._context.own(KeyReader).ask(question, EditedKeys)
+        if edited.unexpected:
+            why = f"this has changed since it was read: {', '.join(edited.unexpected)}"
+            raise RequestError(409, CONFLICT, f"nothing was changed, because {why}")
+        return edited
+
+    def _build_command(self, start: Start, version: Version, content: str) -> PublishConfig | ApplyChanges:
+        is_template = "values" in version.fields
+        publication = self._context.own(ConfigCommands).build_publish(
+            *self._config,
+            content,
+            version.fields["type"] if is_template else None,  # a template is filled in for the type of its command
+            {"values": IS_TEMPLATE if is_template else ""},
+            cas_md5=md5(version.content) if self._later else "",
+            source_user=self._author,
+            source_ip=self._call.request.client_ip,
+        )
+        if self._later and self._wanted.plan is None:  # only publications can share a request
+            return publication
+        # The MD5 of a publication would not do as the condition: it also suits a configuration that was removed.
+        return ApplyChanges([ConfigChange(publication, start.revision)], self._message, self._author)
+
+    async def _check(self, command: PublishConfig | ApplyChanges, answer: KeysChanged) -> None:
+        context = self._context
+        if isinstance(command, ApplyChanges):
+            await context.background.run_steps(command.fill_all(context.state))
+            if refusal := command.find_quota_refusal(context.hub):
+                raise read_refusal(refusal.kind, refusal.text)
+        await context.writes.check([command], self._call.request)
+        answer.state = "checked"
+
+    async def _write(self, command: PublishConfig | ApplyChanges, start: Start, answer: KeysChanged) -> None:
+        context, request, plan = self._context, self._call.request, self._wanted.plan
+        auditor = context.auditor if request.user is not None and plan is None else None
+        note = auditor.watch(request, command.edits()[0]) if auditor and isinstance(command, ApplyChanges) else None
+        (result,) = await context.writes.apply_all(
+            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=self._merge_edits(start)
+        )
+        if isinstance(result, NacosCoreError):
+            raise result
+        assert isinstance(command, ApplyChanges), "a write for later ends with an error"
+        if note is not None:
+            note(None)
+        for each in describe_items(command, result, is_rollout=plan is not None):
+            self._call.note(*each)
+        answer.change_id = context.state[ChangeStore].find_id(f"{'apply' if plan is None else 'rollout'}-{result}")
+        answer.state = "done" if plan is None else "running"
+
+    def _merge_edits(self, start: Start) -> tuple[KeyEdit, ...]:
+        """Return the edits that a request remembers."""
+        if start.kept_edits is None:
+            return ()
+        merged = tuple({each.key: each for each in (*start.kept_edits, *self._wanted.edits)}.values())
+        check_edits(merged)
+        return merged

@@ -1,0 +1,186 @@
+"""Process that reads and edits keys for a node. The kernel limits its processor time and memory."""
+
+import sys
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from nacos_core.formats.difference import unified
+from nacos_core.formats.keys import messages
+from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.editing import edit_keys
+from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
+from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import StoredContent, choose_format
+from nacos_core.formats.masking.hiding import hide_pair, make_finder
+from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
+from nacos_core.system.platforms import PLATFORM
+
+_KEPT_COUNT: Final = 4
+"""Contents that stay read. The result of a change is often the base of the next."""
+_AnyQuestion = messages.ListKeys | messages.TraceKeys | messages.EditKeys | messages.RepeatEdits | messages.CompareKeys
+
+_find_secrets: Final = make_finder(_KEPT_COUNT)
+_kept: dict[tuple[StoredContent, str, frozenset[str]], KeyedContent] = {}
+
+
+def _read(asked: Question, version: Stored) -> KeyedContent:
+    format = choose_format(asked.data_id, version.type)
+    if version.is_encrypted:
+        raise Uncertain("an encrypted content has no keys")
+    try:
+        stored = StoredContent(version.content.decode(), version.type, version.is_template)
+    except UnicodeDecodeError:
+        raise Uncertain("the content is not UTF-8") from None
+    return _keep(asked, _kept.get((stored, format, asked.known)) or KeyedContent(stored, format, asked.known))
+
+
+def _keep(asked: Question, content: KeyedContent) -> KeyedContent:
+    name = content.stored, content.format, asked.known
+    _kept[name] = _kept.pop(name, content)
+    if len(_kept) > _KEPT_COUNT:
+        del _kept[next(iter(_kept))]
+    return content
+
+
+def _list_keys(asked: messages.ListKeys) -> messages.Listed:
+    try:
+        content = _read(asked, asked.version)
+    except Uncertain:
+        if asked.is_viewer:  # the reason may have a name or a size that the masked text does not show
+            raise Uncertain("the content cannot be read by key: it must be valid YAML, properties or JSON") from None
+        raise
+    has_revealed = asked.reveals and bool(content.secrets)
+    if not asked.key:
+        return messages.Listed(content.format, content.list_keys(reveals=asked.reveals), "", has_revealed)
+    found = content.find(asked.key, reveals=asked.reveals)
+    if found is None:
+        return messages.Listed(content.format, [], str(content.explain_missing(asked.key)), has_revealed=False)
+    return messages.Listed(content.format, [found], "", has_revealed)
+
+
+class _Tracer:
+    """Finds the changes of keys in a series of versions."""
+
+    def __init__(self, asked: messages.TraceKeys) -> None:
+        self._asked = asked
+        self._seen: set[str] = set()
+        self._has_revealed = False
+        self._read = lru_cache(2)(self._read_version)
+
+    def trace(self) -> messages.Traced:
+        changes: list[list[KeyChange] | None] = []
+        for old, new in self._asked.steps:
+            try:
+                changes.append(self._compare(self._read(new), self._read(old)))
+            except Uncertain:
+                changes.append(None)
+        return messages.Traced(changes, self._has_revealed)
+
+    def _read_version(self, position: int | None) -> KeyedContent:
+        if position is None:
+            return KeyedContent(StoredContent("", "properties"), "properties")
+        return _read(self._asked, self._asked.versions[position])
+
+    def _compare(self, new: KeyedContent, old: KeyedContent) -> list[KeyChange]:
+        wanted, reveals = self._asked.key, self._asked.reveals
+        if wanted:
+            # A name that has a secret is not found. Whether it has changed must not show either.
+            is_known = [each.find(wanted, reveals=reveals) is not None for each in (old, new)]
+            is_there = [wanted in each.settings for each in (old, new)]
+            keys = [wanted] if is_known == is_there and new.differs(old, wanted) else []
+        else:
+            keys = [each for each in new.list_changed(old) if each not in self._seen]
+            self._seen.update(keys)
+        if keys and reveals and (old.secrets or new.secrets):
+            self._has_revealed = True
+        return [new.describe_change(old, each, reveals=reveals) for each in keys]
+
+
+def _edit(asked: messages.EditKeys) -> EditedKeys:
+    old = _repeat(_read(asked, asked.version), asked.earlier)
+    unexpected = [key for key, seen in asked.expected.items() if not _is_as_seen(old, key, seen)]
+    try:
+        new, changed, warnings = edit_keys(old, asked.edits)
+    except Uncertain:
+        if unexpected:
+            return EditedKeys("", unexpected=unexpected)
+        raise
+    if not changed:  # whatever was expected: this may be the repetition of a write whose answer was lost
+        return EditedKeys(old.stored.content)
+    if unexpected:
+        return EditedKeys("", unexpected=unexpected)
+    _keep(asked, new)
+    texts = old.stored.content, new.stored.content
+    hidden = hide_pair(*texts, old.format, asked.data_id, known=asked.known, find=_find_secrets)
+    difference = unified(*hidden, f"{asked.data_id} before", f"{asked.data_id} after")
+    return EditedKeys(new.stored.content, [new.describe_change(old, each) for each in changed], difference, warnings)
+
+
+def _is_as_seen(content: KeyedContent, key: str, seen: ConfigKey | None) -> bool:
+    revealed = content.find(key, reveals=True)
+    if revealed is None or seen is None:
+        return revealed is seen
+    shown = (each for each in (revealed, content.find(key)) if each is not None)
+    return seen.is_hidden or any((each.value, each.type) == (seen.value, seen.type) for each in shown)
+
+
+def _repeat(content: KeyedContent, edits: Sequence[KeyEdit]) -> KeyedContent:
+    """Make the edits of a request. It may remove a key that it had added itself, which the content lacks."""
+    needed = [each for each in edits if each.value is not None or each.key in content.settings]
+    return edit_keys(content, needed).content if needed else content
+
+
+def _repeat_on_base(asked: messages.RepeatEdits) -> EditedKeys:
+    before, after, base = (_read(asked, each) for each in (asked.before, asked.after, asked.base))
+    result = _repeat(base, asked.edits)
+    keys = {*(each.key for each in asked.edits), *after.list_changed(before), *result.list_changed(base)}
+    if any(base.differs(before, each) or result.differs(after, each) for each in keys):
+        raise Uncertain("one of its own keys has changed")
+    return EditedKeys(result.stored.content)
+
+
+def _compare(asked: messages.CompareKeys) -> messages.Differing:
+    one, other = _read(asked, asked.one), _read(asked, asked.other)
+    return messages.Differing([each for each in asked.keys if one.differs(other, each)])
+
+
+def _answer(asked: _AnyQuestion) -> msgspec.Struct:
+    match asked:
+        case messages.ListKeys():
+            return _list_keys(asked)
+        case messages.TraceKeys():
+            return _Tracer(asked).trace()
+        case messages.EditKeys():
+            return _edit(asked)
+        case messages.RepeatEdits():
+            return _repeat_on_base(asked)
+        case messages.CompareKeys():
+            return _compare(asked)
+
+
+def _encode_answer(asked: _AnyQuestion) -> bytes:
+    try:
+        return msgspec.msgpack.encode(("", _answer(asked)))
+    except Uncertain as error:
+        refusal = str(error)
+    except UnicodeEncodeError:
+        refusal = "the content has an escape that is not valid Unicode"
+    except MemoryError:
+        _kept.clear()
+        refusal = "the keys cannot be read: it takes too much memory"
+    return msgspec.msgpack.encode((refusal.encode(errors="replace").decode(), None))
+
+
+def main(cpu_seconds: float) -> None:
+    """Answer questions until stdin is closed. The kernel ends the process if one exceeds ``cpu_seconds``."""
+    questions, answers, decoder = sys.stdin.buffer, sys.stdout.buffer, msgspec.msgpack.Decoder(_AnyQuestion)
+    while len(head := questions.read(LENGTH_BYTES)) == LENGTH_BYTES:
+        asked = decoder.decode(questions.read(int.from_bytes(head, "big")))
+        PLATFORM.set_work_timer(cpu_seconds)
+        answer = _encode_answer(asked)
+        PLATFORM.set_work_timer(0)
+        answers.write(len(answer).to_bytes(LENGTH_BYTES, "big") + answer)
+        answers.flush()

@@ -1,0 +1,85 @@
+"""Processes that parse contents for a node, which parses none itself because users choose what that costs."""
+
+from typing import TYPE_CHECKING, Final
+
+import trio
+
+from nacos_core.formats.validation.schema_protocol import LENGTH_BYTES, SCHEMA_MEMORY_BYTES
+from nacos_core.system.helper_programs import HelperProgram, Limits
+from nacos_core.system.resources import memory_bytes_max
+
+if TYPE_CHECKING:
+    from nacos_core.system.services import OpenProcess
+
+MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
+"""The libraries need about half of this."""
+
+
+class ProcessEnded(Exception):
+    """A process has ended instead of answering."""
+
+    def __init__(self, code: int) -> None:
+        super().__init__(code)
+        self.code = code
+
+
+class KeptProcess:
+    """A process that starts when needed, and again after it has ended. It takes one request at a time."""
+
+    def __init__(self, program: HelperProgram, open_process: "OpenProcess", cpu_seconds: float) -> None:
+        self._program, self._open_process, self._cpu_seconds = program, open_process, cpu_seconds
+        self._process: trio.Process | None = None
+
+    async def ask(self, request: bytes) -> bytes:
+        """Return the answer to a request that begins with its length. Cancellation ends the process.
+
+        Raises:
+            OSError: the process cannot start.
+            ProcessEnded: it has exceeded a limit, or was killed.
+        """
+        if self._process is None:
+            limits = Limits(self._cpu_seconds, choose_memory_bytes())
+            self._process = await self._program.start(self._open_process, limits)
+            request = self._program.first_line + request
+        try:
+            return await _exchange(self._process, request)
+        except BaseException:
+            await self.close()
+            raise
+
+    async def close(self) -> None:
+        """End the process."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.kill()
+            with trio.CancelScope(shield=True):
+                await process.wait()
+                for pipe in (process.stdin, process.stdout):
+                    assert pipe is not None, "both pipes are open"
+                    await pipe.aclose()
+
+
+def choose_memory_bytes() -> int:
+    """Return the address space for a process that parses contents."""
+    return min(SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, MEMORY_BYTES_MIN))
+
+
+async def _exchange(process: trio.Process, request: bytes) -> bytes:
+    assert process.stdin is not None, "both pipes are open"
+    try:
+        await process.stdin.send_all(request)
+        head = await _receive(process, LENGTH_BYTES)
+        return await _receive(process, int.from_bytes(head, "big"))
+    except trio.BrokenResourceError:
+        raise ProcessEnded(await process.wait()) from None
+
+
+async def _receive(process: trio.Process, count: int) -> bytes:
+    assert process.stdout is not None, "both pipes are open"
+    received = bytearray()
+    while len(received) < count:
+        chunk = await process.stdout.receive_some(count - len(received))
+        if not chunk:
+            raise trio.BrokenResourceError
+        received += chunk
+    return bytes(received)
