@@ -54,7 +54,7 @@ def read_files():
 
 
 def choose_edits(chance, content):
-    for _ in range(6):
+    for _ in range(6 if content.settings else 0):
         setting, text = chance.choice(list(content.settings.values())), chance.choice(TEXTS)
         sibling = setting.name[: setting.name.rfind(".") + 1] + chance.choice(["fresh", "fresh.deep-er"])
         profiles = setting.key.removeprefix(setting.name)
@@ -71,7 +71,7 @@ def make_cases(refusals):
         except Uncertain:
             refusals["unreadable file"] += 1
             continue
-        for name, edit in choose_edits(chance, content) if content.settings else ():
+        for name, edit in choose_edits(chance, content):
             try:
                 edited = edit_keys(content, [edit])
             except Uncertain as error:

@@ -9,9 +9,8 @@ from collections.abc import Iterator
 from itertools import chain, islice
 from typing import Any, Final
 
-import yaml
-
-from nacos_core.formats.tree import Node, Spend
+from nacos_core.formats.tree import Node, Spend, Tolerance
+from nacos_core.formats.yaml_builder import build
 
 _DISPUTED: Final = re.compile(
     r"""[\t\x85\u2028\u2029\ufeff] | \r(?!\n)
@@ -26,8 +25,15 @@ _BATCH_COUNT: Final = 64
 """Events that are paid for at once."""
 
 
+def read_leniently(text: str, spend: Spend) -> list[Node]:
+    """Return the documents with ``Tolerance.ANY``. Masking runs within a node, where speed counts."""
+    return build(parse, text, Tolerance.ANY, spend)
+
+
 def parse(text: str, spend: Spend) -> Iterator[Any]:
     """Return the events. Without libyaml they come from PyYAML. Both raise ``yaml.YAMLError``."""
+    import yaml
+
     if text.startswith("\ufeff"):  # libyaml would not count it, and all places would be off by one
         text = f"\n{text[1:]}"
     events = iter(getattr(yaml, "CBaseLoader", yaml.BaseLoader)(text).get_event, None)
@@ -42,6 +48,8 @@ def parse(text: str, spend: Spend) -> Iterator[Any]:
 
 def may_read(text: str) -> bool:
     """Return whether libyaml is present, and the text has nothing that SnakeYAML is known to read in another way."""
+    import yaml
+
     return yaml.__with_libyaml__ and not _DISPUTED.search(f"\n{text}")
 
 

@@ -8,8 +8,8 @@ is faster, but differs in far more, so ``yaml_native`` gives it only ordinary te
 # mypy: allow-untyped-calls
 
 import re
-from collections.abc import Callable, Iterator
-from typing import Any, ClassVar, Final, TypeAlias
+from collections.abc import Iterator
+from typing import Any, ClassVar, Final
 
 import yaml
 
@@ -21,9 +21,6 @@ _ANCHOR: Final = re.compile(rf"[&*]([^\0 \t{_BREAKS}:,\[\]{{}}/.*&]+)(?=[\0 \t{_
 _BLANKS: Final = re.compile(r"[ \t]*")
 _DOCUMENT_MARK: Final = re.compile(rf"---|\.\.\.[\0 \t{_BREAKS}]")
 _TOKEN_STEPS_COUNT: Final = 22
-
-Parser: TypeAlias = Callable[[str, Spend], Iterator[Any]]
-"""Returns the events of a text. They raise ``yaml.YAMLError`` or ``Malformed``."""
 
 
 def parse_like_spring(text: str, spend: Spend) -> Iterator[Any]:

@@ -4,8 +4,7 @@ import json
 import re
 from typing import Any, Final
 
-from nacos_core.formats.keys.outline import Setting, Single, Uncertain
-from nacos_core.formats.keys.spelling import Value
+from nacos_core.formats.keys.outline import Setting, Single, Uncertain, Value
 from nacos_core.results.keys import KeyEdit
 
 _BOOLEANS: Final = ("true", "false")

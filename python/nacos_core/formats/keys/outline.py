@@ -4,14 +4,11 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, TypeVar
+from typing import Final, Generic, NamedTuple, Self, TypeAlias, TypeVar
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.formats.keys.names import is_condition, split_item
 from nacos_core.results.keys import KeyType
-
-if TYPE_CHECKING:
-    from nacos_core.formats.keys.spelling import Value
 
 LINE_END: Final = re.compile(r"\r\n|\r|\n")
 REPEATED: Final = "it is set more than once"
@@ -30,6 +27,10 @@ class Single(NamedTuple):
     text: str
     tag: str = ""
     """A type of YAML that ``type`` does not tell, such as ``binary``."""
+
+
+Value: TypeAlias = "Single | list[Value] | dict[str, Value]"
+"""A mapping stands only within a list."""
 
 
 @dataclass(eq=False)
@@ -150,7 +151,7 @@ class Outline(ABC, Generic[P]):
         """Return the edits that give this content some settings of another one in the same format."""
 
     @abstractmethod
-    def draft(self, name: str, scope: str, value: "Value") -> tuple[Self, Setting[P]]:
+    def draft(self, name: str, scope: str, value: Value) -> tuple[Self, Setting[P]]:
         """Return a source for ``take`` with its only setting, which is spelled in the style of this content."""
 
     @abstractmethod

@@ -6,8 +6,8 @@ from itertools import groupby, pairwise
 from typing import Self
 
 from nacos_core.formats.keys.names import join, list_sections, split_item
-from nacos_core.formats.keys.outline import LINE_END, REPEATED, Edit, Outline, Part, Setting, Single, Uncertain
-from nacos_core.formats.keys.spelling import Value, spell_property
+from nacos_core.formats.keys.outline import LINE_END, REPEATED, Edit, Outline, Part, Setting, Single, Uncertain, Value
+from nacos_core.formats.keys.spelling import spell_property
 from nacos_core.formats.properties import Entry, read_entries
 
 

@@ -2,14 +2,11 @@
 
 import json
 import re
-from typing import Final, TypeAlias
+from typing import Final
 
-from nacos_core.formats.keys.outline import Single
+from nacos_core.formats.keys.outline import Single, Value
 from nacos_core.formats.tree import Node
 from nacos_core.formats.yaml_types import type_of
-
-Value: TypeAlias = "Single | list[Value] | dict[str, Value]"
-"""A mapping stands only within a list."""
 
 _PROPERTY_ESCAPES: Final = {"\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t", "\f": "\\f"}
 _needs_escape = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")

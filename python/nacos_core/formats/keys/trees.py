@@ -8,8 +8,8 @@ from typing import Final, NamedTuple, Self
 
 from nacos_core.formats.bracket_reader import read_json
 from nacos_core.formats.keys import names
-from nacos_core.formats.keys.outline import Edit, Outline, Setting, Single, Uncertain
-from nacos_core.formats.keys.spelling import Value, quote, spell_json, spell_yaml
+from nacos_core.formats.keys.outline import Edit, Outline, Setting, Single, Uncertain, Value
+from nacos_core.formats.keys.spelling import quote, spell_json, spell_yaml
 from nacos_core.formats.keys.tree_edits import Step, TreeEditor, TreePart, remove_parts
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_types import type_of

@@ -7,7 +7,8 @@ import msgspec
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.leaf import Leaf, read_comment, read_key, require
 from nacos_core.formats.masking.secret_names import Path
-from nacos_core.formats.tree import Node, Tolerance
+from nacos_core.formats.tree import Node
+from nacos_core.formats.yaml_native import read_leniently
 
 _comments = re.compile(r"#[^\r\n]*+(?:\s++#[^\r\n]*+)*+")
 _anchor_and_tag = re.compile(r"(?:(?:&|!!)\S*+\s++(?:#.*+\s++)*+)*+")
@@ -17,11 +18,9 @@ _is_number = re.compile(r"[-+.]?\d[\d_.:]*+|0x[\da-fA-F_]++").fullmatch
 
 def read_yaml_leaves(text: str, root: Path) -> list[Leaf]:
     """Return the leaves of all documents."""
-    from nacos_core.formats.yaml_reader import read_yaml  # PyYAML takes long to import
-
     spend(40)
     walk = _Walk(text, root)
-    for number, document in enumerate(read_yaml(text, Tolerance.ANY, spend)):
+    for number, document in enumerate(read_leniently(text, spend)):
         require(document.kind != "scalar" or document.is_omitted or document.is_alias)  # any prose is one scalar
         walk.add(document, root.item(number) if number else root, root)
     walk.skip_to(len(text), len(text))
