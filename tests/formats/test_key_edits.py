@@ -7,8 +7,9 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
+from nacos_core.formats.keys.admission import EDITS_COUNT_MAX
 from nacos_core.formats.keys.content import KeyedContent
-from nacos_core.formats.keys.editing import EDITS_COUNT_MAX, edit_keys
+from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking import effort

@@ -142,7 +142,7 @@ def test_replication_names_no_feature() -> None:
     """It may name only the stores of the core, and what 0.1.0 has fixed in snapshots and in the log."""
     features = {path.name.removesuffix("s") for path in (SOURCE / "features").iterdir() if path.name[0] != "_"}
     # These words also have a general meaning.
-    common = {"backup", "change", "clock", "config", "member", "memory", "namespace", "value"}
+    common = {"backup", "change", "clock", "config", "key", "member", "memory", "namespace", "value"}
     words = (features - common) | {"quota", "announce", "changes"}
     found = set()
     for path in (SOURCE / "replication").glob("*.py"):

@@ -1,23 +1,20 @@
 """Sets and removes keys. All other bytes of the content stay (docs/reference/keys.md)."""
 
 import re
-from collections import Counter
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from nacos_core.common.suggestions import most_similar
+from nacos_core.formats.keys.admission import check_edits
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
 from nacos_core.formats.keys.given import read_given
-from nacos_core.formats.keys.names import is_condition, relax, split_item
+from nacos_core.formats.keys.names import relax, split_item
 from nacos_core.formats.keys.outline import Edit, Setting, Uncertain
 from nacos_core.formats.keys.reading import BOM
 from nacos_core.formats.keys.spelling import spell_json
 from nacos_core.results.keys import KeyEdit
 
-EDITS_COUNT_MAX: Final = 100
-"""Keys of one change. The content is read again for each key that is added or removed."""
-KEY_CHARACTERS_MAX: Final = 512
 _SIMILARITY_MIN: Final = 0.8
 _COMPARED_COUNT_MAX: Final = 5000
 _is_new_name = re.compile(r"[^\s.\[\]]++(?:\.[^\s.\[\]]++|\[[^\[\]]++])*+").fullmatch
@@ -55,19 +52,6 @@ def edit_keys(content: KeyedContent, edits: Sequence[KeyEdit]) -> Edited:
         raise Uncertain("no value would be left: remove the configuration instead")
     changed = [each.key for each in edits if editor.content.differs(content, each.key)]
     return Edited(editor.content, changed, editor.warnings)
-
-
-def check_edits(edits: Sequence[KeyEdit]) -> None:
-    """Raise ``Uncertain`` for edits that suit no content. This reads nothing, so it is quick."""
-    if not 0 < len(edits) <= EDITS_COUNT_MAX:
-        raise Uncertain(f"a change has 1 to {EDITS_COUNT_MAX} keys, not {len(edits)}")
-    for key, count in Counter(each.key for each in edits).items():
-        if not 0 < len(key) <= KEY_CHARACTERS_MAX or not key.isprintable():
-            raise Uncertain(f"a key has 1 to {KEY_CHARACTERS_MAX} printable characters")
-        if is_condition(key.partition("@")[0]):
-            raise Uncertain(f"{key} selects the profiles for all keys of its document: edit the text instead")
-        if count > 1:
-            raise Uncertain(f"the change names {key} more than once")
 
 
 def _is_empty(content: KeyedContent) -> bool:

@@ -21,7 +21,7 @@ from nacos_core.features.config.versions import Version, to_stored
 from nacos_core.features.keys.api.parameters import CONFIG, paths, refuse_absent
 from nacos_core.features.keys.starts import Later, Start, find_start
 from nacos_core.features.values.state import Values
-from nacos_core.formats.keys.editing import EDITS_COUNT_MAX, check_edits
+from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
 from nacos_core.replication.commands import md5
 from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest
