@@ -13,7 +13,7 @@ interface TabsProps {
   grayCount?: number;
 }
 
-const TABS = { config: "edit", versions: "history", receivers: "delivery", releases: "grayReleases" } as const;
+const TABS = { config: "edit", keys: "keys", versions: "history", receivers: "delivery", releases: "grayReleases" } as const;
 const REFRESH_SECONDS = 10;
 
 /** Links between the views of one configuration. The last one shows the number of running gray releases. */

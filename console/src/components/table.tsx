@@ -15,6 +15,7 @@ export interface Column<Row> {
   title: string;
   /** Width as a track of a CSS grid: `90px`, `minmax(120px, 2fr)`. */
   width: string;
+  /** In a row without a link, the arrow keys move the focus to the element with `data-row-focus`. */
   cell: (row: Row) => ComponentChildren;
   isSortable?: boolean;
   /** Small screens do not show it. */
@@ -117,7 +118,7 @@ export function Table<Row>(props: TableProps<Row>) {
     else if (top + ROW_PX > element.scrollTop + height) element.scrollTop = top + ROW_PX - height;
     measure();
     const focus = () => {
-      const link = element.querySelector<HTMLElement>(`[aria-rowindex="${index + 2}"] a`);
+      const link = element.querySelector<HTMLElement>(`[aria-rowindex="${index + 2}"] :is(a, [data-row-focus])`);
       link?.focus();
       return link !== null;
     };
@@ -140,7 +141,7 @@ export function Table<Row>(props: TableProps<Row>) {
       PageUp: 2 - view.count,
     };
     const step = steps[event.key];
-    if (step === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
+    if (step === undefined || event.altKey || event.ctrlKey || event.metaKey || event.isComposing) return;
     event.preventDefault();
     focusRow(Math.min(count - 1, Math.max(0, current + step)));
   };

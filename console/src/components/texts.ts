@@ -24,6 +24,7 @@ export const t = textsOf({
   forbidden: ["You lack the permission for this", "您没有此权限"],
   grayReleases: ["Gray releases", "灰度发布"],
   history: ["History", "历史版本"],
+  keys: ["Keys", "配置项"],
   lastUse: ["Last use", "最近使用"],
   lastUseIncomplete: ["Last use (incomplete)", "最近使用（不完整）"],
   leave: ["Discard your changes?", "放弃未保存的更改？"],

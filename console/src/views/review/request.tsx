@@ -191,6 +191,11 @@ export function Patch({ change }: { change: Shown["changes"][number] }) {
     ...change.fields.flatMap(({ name, before, after }) => [before && `-[${name}] ${before}`, after && `+[${name}] ${after}`]),
     ...change.difference.split("\n").slice(change.resourceType ? 0 : 2), // a resource has several files, so their names stay
   ].filter(Boolean);
+  return <PatchLines lines={lines} />;
+}
+
+/** The lines of a unified difference. */
+export function PatchLines({ lines }: { lines: readonly string[] }) {
   const kind = (line: string) => ({ "+": "added", "-": "removed", " ": "" })[line.charAt(0)] ?? "muted";
   if (!lines.length) return null;
   return (

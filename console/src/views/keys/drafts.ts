@@ -1,0 +1,120 @@
+/** The keys of a configuration, and the edits that the user has not published yet. */
+
+import { api, type Data } from "../../api/client";
+import type { ConfigKey } from "../../api/configs";
+import { hasMask, MASK } from "../values/values";
+import { t } from "./texts";
+
+export const KEY = "/nacos/v3/console/cs/config/key";
+/** The limit of the node for one change. */
+export const EDITS_COUNT_MAX = 100;
+
+export type KeyList = Data<`${typeof KEY}/list`>;
+export type Stored = KeyList["keys"][number];
+export type KeyEvent = Data<`${typeof KEY}/history`>["events"][number];
+export type Spelling = "auto" | "text" | "json";
+
+export interface Row {
+  key: string;
+  /** Null if the key is new. */
+  stored: Stored | null;
+  lastChange: KeyEvent | undefined;
+}
+
+export interface Edit {
+  /** Null removes the key. */
+  value: string | null;
+  spelling: Spelling;
+}
+
+/** An edit, with the row as the user saw it. */
+export type Draft = Edit & { seen: Row };
+export type Drafts = ReadonlyMap<string, Draft>;
+
+/** Return the keys with masks, and how far back their last changes are known. */
+export async function loadKeys(name: ConfigKey, signal?: AbortSignal) {
+  const { keys, lastChanges = {}, reach } = await api.get(`${KEY}/list`, { ...name, changes: true }, signal);
+  const changes = new Map(Object.entries(lastChanges)); // a key may be called `constructor`
+  const rows = keys.map((stored): Row => ({ key: stored.key, stored, lastChange: changes.get(stored.key) }));
+  return { rows, reach };
+}
+
+export function newRow(key: string): Row {
+  return { key, stored: null, lastChange: undefined };
+}
+
+/** Return the drafts with this edit of a row. Undefined takes its edit back. */
+export function withEdit(drafts: Drafts, row: Row, edit: Edit | undefined): Drafts {
+  const changed = new Map(drafts);
+  if (edit && !changesNothing(row, edit)) changed.set(row.key, { ...edit, seen: drafts.get(row.key)?.seen ?? row });
+  else changed.delete(row.key);
+  return changed;
+}
+
+function changesNothing({ stored }: Row, { value, spelling }: Edit): boolean {
+  if (!stored) return value === null;
+  return !stored.isHidden && spelling === "auto" && value === stored.value;
+}
+
+/** Return the edited keys that somebody else has changed. Only its last change tells that of a masked value. */
+export function findOutdated(drafts: Drafts, rows: readonly Row[]): string[] {
+  const current = new Map(rows.map((row) => [row.key, row]));
+  const isOutdated = ({ key, stored, lastChange }: Row) => {
+    const now = current.get(key) ?? newRow(key);
+    if (now.stored?.value !== stored?.value || now.stored?.type !== stored?.type) return true;
+    return Boolean(stored?.isHidden && now.lastChange && now.lastChange.changeId !== lastChange?.changeId);
+  };
+  return [...drafts.values()].filter(({ seen }) => isOutdated(seen)).map(({ seen }) => seen.key);
+}
+
+/** Return the same edits for rows that were loaded again. */
+export function rebase(drafts: Drafts, rows: readonly Row[]): Drafts {
+  const current = new Map(rows.map((row) => [row.key, row]));
+  let rebased: Drafts = new Map();
+  for (const [key, draft] of drafts) rebased = withEdit(rebased, current.get(key) ?? newRow(key), draft);
+  return rebased;
+}
+
+/** Return the edits as the node takes them. It refuses them if a key is no longer as the user saw it. */
+export function toRequest(drafts: Drafts) {
+  return {
+    edits: [...drafts].map(([key, { value, spelling }]) => ({ key, value, spelling })),
+    expected: Object.fromEntries([...drafts].map(([key, { seen }]) => [key, seen.stored])),
+  };
+}
+
+/** Return why the edits cannot be sent. */
+export function findProblem(drafts: Drafts): string | undefined {
+  const masked = [...drafts].filter(([, { value }]) => hasMask(value ?? "")).map(([key]) => key);
+  if (masked.length) return `${masked.join(", ")}: ${t("isMask")}`;
+  return drafts.size > EDITS_COUNT_MAX ? t("tooMany", { count: EDITS_COUNT_MAX }) : undefined;
+}
+
+/** Return why a key can only be changed in the text. */
+export function findObstacle({ key, stored }: Row): string {
+  return stored?.obstacle || (hasMask(key) ? t("maskedName") : "");
+}
+
+/** Return whether a field of one line can edit a value without a loss. Of a partly masked text, it would replace more than the mask. */
+export function fitsLine({ stored }: Row, edit: Edit | undefined): boolean {
+  if (edit) return edit.spelling !== "json" && !/[\r\n]/.test(edit.value ?? "");
+  if (!stored || stored.type === "list" || stored.type === "section") return false;
+  return stored.isHidden ? stored.value === MASK : !/[\r\n]/.test(stored.value);
+}
+
+/** Return the text with which the dialog for a value starts. It never has a mask. */
+export function startEdit({ stored }: Row): Edit {
+  if (stored?.type === "list") return { value: !stored.isHidden && isJson(stored.value) ? stored.value : "", spelling: "json" };
+  if (!stored || stored.isHidden || stored.type === "section") return { value: "", spelling: "auto" };
+  // Browsers turn the carriage returns of a field into line feeds.
+  return stored.value.includes("\r") ? { value: JSON.stringify(stored.value), spelling: "json" } : { value: stored.value, spelling: "auto" };
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,172 @@
+/** The keys of one configuration. The user edits some of them, and publishes them as one change. */
+
+import { useMemo, useState } from "preact/hooks";
+import { href, namespace, queryValue, setQuery } from "../../address";
+import { ApiError } from "../../api/client";
+import { type ConfigKey, DEFAULT_GROUP, keyText, type Publishing } from "../../api/configs";
+import { ActionButton, CopyButton } from "../../components/buttons";
+import { ConfigTabs } from "../../components/config_tabs";
+import { Empty, useData } from "../../components/data";
+import { toast, toastError } from "../../components/dialog";
+import { Checkbox, SearchField } from "../../components/fields";
+import { Filters } from "../../components/filters";
+import { Icon } from "../../components/icons";
+import { useLocalRows } from "../../components/rows";
+import { useShortcut } from "../../components/shortcuts";
+import { Table } from "../../components/table";
+import { useUnsaved } from "../../components/unsaved";
+import { may } from "../../session";
+import { Trouble } from "../changes/trouble";
+import { columnsOf } from "./columns";
+import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, withEdit } from "./drafts";
+import { KeyHistory } from "./history";
+import { loadPreview, type Preview, publishKeys, Review } from "./review";
+import { t } from "./texts";
+import { ValueDialog } from "./value";
+import "./keys.css";
+
+const REFUSED = 400;
+const CONFLICT = 409;
+
+export default function KeysPage() {
+  const name = { namespaceId: namespace(), groupName: queryValue("group", DEFAULT_GROUP), dataId: queryValue("name") };
+  return <Keys key={keyText(name)} name={name} />;
+}
+
+function Keys({ name }: { name: ConfigKey }) {
+  const list = useData((signal) => loadKeys(name, signal), []);
+  const [drafts, setDrafts] = useState<Drafts>(new Map());
+  const [opened, setOpened] = useState<{ row: Row; edit: Edit | undefined }>();
+  const [preview, setPreview] = useState<Preview>();
+  const [outdated, setOutdated] = useState<readonly string[]>([]);
+  const [message, setMessage] = useState("");
+  const [showsEdited, setShowsEdited] = useState(false);
+  const mayEdit = may("w", "config") && may("r", "config") && list.data !== undefined;
+  const problem = findProblem(drafts);
+  const edit = (row: Row, wanted: Edit | undefined) => setDrafts((before) => withEdit(before, row, wanted));
+  useUnsaved(drafts.size > 0 || (mayEdit && opened !== undefined));
+
+  const search = queryValue("key").trim().toLowerCase();
+  const stored = list.data?.rows;
+  const byKey = useMemo(() => new Map(stored?.map((row) => [row.key, row])), [stored]);
+  const added = [...drafts.values()].filter(({ seen }) => !byKey.has(seen.key)).map(({ seen }) => seen);
+  const isShown = ({ key }: Row) => key.toLowerCase().includes(search) && (!showsEdited || drafts.has(key));
+  // New keys come first and pass every filter, so that the user sees them arrive.
+  const shown = stored && [...added, ...stored.filter(isShown)];
+  const rows = useLocalRows(shown, (row, column) => (column === "changed" ? (row.lastChange?.time ?? 0) : row.key), search + showsEdited);
+
+  /** Return whether somebody else has changed an edited key. The user must then review the edits again. */
+  const noticeOthers = async () => {
+    const current = (await loadKeys(name)).rows;
+    const changed = findOutdated(drafts, current);
+    if (!changed.length) return false;
+    setDrafts((before) => rebase(before, current));
+    setOutdated(changed);
+    setPreview(undefined);
+    list.reload();
+    return true;
+  };
+  const unlessOutdated = async <Result,>(send: () => Promise<Result>): Promise<Result | undefined> => {
+    // The node compares no masked values, because its answer would confirm a guess.
+    if ([...drafts.values()].some(({ seen }) => seen.stored?.isHidden) && (await noticeOthers())) return undefined;
+    try {
+      return await send();
+    } catch (error) {
+      if (error instanceof ApiError && error.status === CONFLICT && (await noticeOthers())) return undefined;
+      throw error;
+    }
+  };
+  const review = async () => {
+    if (!drafts.size || problem) return;
+    setOutdated([]);
+    setPreview(await unlessOutdated(() => loadPreview(name, drafts)));
+  };
+  const publish = async (reviewed: Drafts, how: Publishing) => {
+    const result = await unlessOutdated(() => publishKeys(name, reviewed, how));
+    if (!result || result.state === "running") return result;
+    toast(result.state === "unchanged" ? t("unchanged") : t("published", { name: name.dataId }));
+    // The user may have typed more while the difference was loading.
+    setDrafts((before) => new Map([...before].filter(([key, draft]) => reviewed.get(key) !== draft)));
+    setPreview(undefined);
+    setMessage("");
+    setShowsEdited(false);
+    return list.reload();
+  };
+  useShortcut("Mod+s", t("review"), () => void review().catch(toastError));
+
+  const toText = <a href={href("config", { group: name.groupName, name: name.dataId })}>{t("toText")}</a>;
+  const open = (row: Row, start?: Edit) => setOpened({ row, edit: start ?? drafts.get(row.key) });
+  return (
+    <div class="view key-table">
+      <header>
+        <h1>{name.dataId}</h1>
+        <CopyButton text={name.dataId} />
+        <span class="muted">{name.groupName}</span>
+        <span class="space" />
+        <ConfigTabs group={name.groupName} name={name.dataId} current="keys" />
+        {mayEdit && (
+          <>
+            <button type="button" onClick={() => open(newRow(""))}>
+              <Icon name="add" />
+              {t("add")}
+            </button>
+            <ActionButton text={t("review")} kind="primary" isDisabled={!drafts.size || Boolean(problem)} onClick={review} />
+          </>
+        )}
+      </header>
+      <Trouble name={name} />
+      {outdated.length > 0 && (
+        <p class="notice" role="alert">
+          {t("outdated", { keys: outdated.join(", ") })}
+        </p>
+      )}
+      {problem && (
+        <p class="notice bad" role="alert">
+          {problem}
+        </p>
+      )}
+      {!stored && list.error?.status === REFUSED ? (
+        <Empty title={t("unreadable")}>
+          <p>{list.error.message}</p>
+          {toText}
+        </Empty>
+      ) : (
+        <>
+          <Filters count={shown?.length}>
+            <SearchField label={t("filter")} value={queryValue("key")} onSearch={(key) => setQuery({ key, at: undefined })} isMain />
+            {(drafts.size > 0 || showsEdited) && (
+              <Checkbox label={t("onlyEdited", { count: drafts.size })} isChecked={showsEdited} onChange={setShowsEdited} />
+            )}
+          </Filters>
+          <Table
+            label={t("title")}
+            columns={columnsOf({ drafts, mayEdit, reach: list.data?.reach ?? null, onEdit: edit, onOpen: open })}
+            rows={{ ...rows, error: list.error, reload: list.reload }}
+            rowKey={(row) => row.key}
+            empty={stored?.length ? <Empty title={t("noMatch")} /> : <Empty title={t("none")}>{toText}</Empty>}
+          />
+        </>
+      )}
+      {opened && (
+        <ValueDialog
+          {...opened}
+          mayEdit={mayEdit}
+          isTaken={(key) => byKey.has(key) || drafts.has(key)}
+          onEdit={edit}
+          onClose={() => setOpened(undefined)}
+        />
+      )}
+      {queryValue("history") && <KeyHistory name={name} of={queryValue("history")} onClose={() => setQuery({ history: undefined })} />}
+      {preview && (
+        <Review
+          name={name}
+          preview={preview}
+          message={message}
+          onMessage={setMessage}
+          onPublish={(how) => publish(preview.drafts, how)}
+          onClose={() => setPreview(undefined)}
+        />
+      )}
+    </div>
+  );
+}
