@@ -79,6 +79,9 @@ NEWER_COMMANDS = {
     "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
         "review.schedule review.due.checked"
     ),
+    "a request for [single keys](keys.md) that follows changes of other keys. Until then they outdate it": (
+        "review.rebase"
+    ),
     "renewing the [hash of a password](users.md#many-logins-at-once)": "user.rehash",
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
     "a [history that lasts](history.md) for the retention time": "history.forget",

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from nacos_core import _core
 from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.domain.rollouts.plan import RELEASE
@@ -31,6 +33,7 @@ from nacos_core.features.naming.changes import CreateService, InstanceName, Sele
 from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.review.bases import Base
 from nacos_core.features.review.commands.authoring import (
     ReviseRequest,
     SaveRequest,
@@ -45,6 +48,7 @@ from nacos_core.features.review.commands.decisions import (
     RunDueRequest,
     WithdrawRequest,
 )
+from nacos_core.features.review.commands.following import RebaseRequest
 from nacos_core.features.review.commands.protections import (
     Override,
     Permit,
@@ -53,7 +57,7 @@ from nacos_core.features.review.commands.protections import (
     Unprotect,
     UnprotectAndAnnounce,
 )
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.review.state import Keyed, Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
@@ -63,7 +67,8 @@ from nacos_core.features.webhooks import commands as webhooks
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
-from nacos_core.replication.commands import Command, StoredOutcome, encode
+from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
+from nacos_core.results.keys import KeyEdit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -270,6 +275,11 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     at_ms = reviews.get(reviews.last_id).changed_ms + 2500
     yield ScheduleRequest(SaveRequest(0, "ann", "why", at_ms, True, [encode(publish("i"))]), [])
     yield RunCheckedRequest(reviews.last_id)
+    key, seen = publish("i").key, md5(publish("i").content)
+    saving = request(replace(publish("i"), content=b"a: 2"))
+    yield replace(saving, bases=(Base(key, seen),), keyed=(Keyed(key, (KeyEdit("a", "2"),)),))
+    yield replace(publish("i"), content=b"b: 1")
+    yield RebaseRequest(reviews.last_id, 1, key, md5(b"b: 1"), True, b"a: 2\nb: 1")
     yield Protect("dev")
     yield UnprotectAndAnnounce(Unprotect("dev"), "nacos")
 

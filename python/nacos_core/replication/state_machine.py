@@ -9,7 +9,7 @@ The node stops only at a command of a newer version (``versions``), or one that 
 
 import logging
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, Union, cast, runtime_checkable
@@ -104,6 +104,8 @@ class StateMachine:
         self._changed_configs: dict[Key, None] = {}
         self._changed_grays: dict[Key, None] = {}
         self._group_watchers: dict[str, Callable[[str, str, str], None]] = {}
+        self._watched_keys: Set[Key] = frozenset()
+        self._key_watcher: Callable[[], None] = lambda: None
         self._only_group: str | None = None
         """If set, the core lists changed configurations only of this group."""
         self.failures_count = 0
@@ -220,6 +222,10 @@ class StateMachine:
         """Call ``watcher`` with the key of each configuration of this group that is created, changed or removed."""
         self._group_watchers[group] = watcher
 
+    def watch_keys(self, keys: Set[Key], watcher: Callable[[], None]) -> None:
+        """Call ``watcher`` when one of these configurations changes. This replaces the keys of an earlier call."""
+        self._watched_keys, self._key_watcher = keys, watcher
+
     def note_config(self, key: Key) -> None:
         """Record that the content of a configuration has changed."""
         self._note_configs([key])
@@ -230,6 +236,8 @@ class StateMachine:
 
     def _note_configs(self, keys: list[Key]) -> None:
         self._changed_configs.update(dict.fromkeys(keys))
+        if self._watched_keys and not self._watched_keys.isdisjoint(keys):
+            self._key_watcher()
         watchers = self._group_watchers
         for key in keys:
             if key[1] in watchers:

@@ -19,6 +19,9 @@ KEYS_CPU_SECONDS: Final = 20.0
 SMALL_BYTES_MAX: Final = 64 * 1024
 """Smaller questions have a process of their own, so that they never wait for a large one."""
 
+ASKING_COUNT: Final = trio.lowlevel.RunVar("asking_count", 0)
+"""Open questions of this event loop. A test that skips time waits for them, as it does for tasks."""
+
 Answer = TypeVar("Answer", bound=msgspec.Struct)
 
 
@@ -63,6 +66,7 @@ class KeyReader:
 
 
 async def _exchange(process: KeptProcess, request: bytes) -> bytes:
+    ASKING_COUNT.set(ASKING_COUNT.get() + 1)
     try:
         return await process.ask(request)
     except OSError as error:
@@ -71,3 +75,5 @@ async def _exchange(process: KeptProcess, request: bytes) -> bytes:
         if limit := PLATFORM.explain_exit(ended.code, KEYS_CPU_SECONDS):
             raise ConfigRefused(f"the keys cannot be read: {limit}") from None
         raise NotReady(f"the process that reads keys ended with code {ended.code}: try again") from None
+    finally:
+        ASKING_COUNT.set(ASKING_COUNT.get() - 1)

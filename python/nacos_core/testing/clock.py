@@ -9,6 +9,7 @@ import msgspec
 import trio
 
 from nacos_core.node.runtime import Runtime
+from nacos_core.server.key_reader import ASKING_COUNT, KEYS_CPU_SECONDS
 from nacos_core.system.clock import WallClock, monotonic_seconds, unfrozen_wall_clock
 
 _IDLE_SECONDS: Final = 1.0
@@ -125,11 +126,14 @@ async def wait_until_idle() -> None:
     steps, end_at = _Steps(), monotonic_seconds() + _IDLE_SECONDS
     trio.lowlevel.add_instrument(steps)
     try:
-        while monotonic_seconds() < end_at:
+        while monotonic_seconds() < end_at + (KEYS_CPU_SECONDS if ASKING_COUNT.get() else 0):
+            if ASKING_COUNT.get():  # a scheduled change of keys may wait for that process
+                await pause(0.001)
+                continue
             before = steps.count
             for _ in range(2):
                 await trio.lowlevel.checkpoint()
-            if steps.count == before + 2:  # one complete turn in which only this task ran
+            if steps.count == before + 2 and not ASKING_COUNT.get():  # a complete turn in which only this task ran
                 return
     finally:
         trio.lowlevel.remove_instrument(steps)

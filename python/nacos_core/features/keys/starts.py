@@ -47,16 +47,17 @@ def find_start(state: "StateMachine", key: Key, later: Later | None) -> Start:
     request = _find_request(reviews, later)
     planned = reviews.find_plan(replace(request, edits=[Edit(key, "publish", "", None, None)])).get(key)
     base = version if planned is None else planned.version
-    own = next((each for each in request.edits if each.key == key and each.action != "value.fill"), None)
+    own = request.find_edit(key)
     if own is None:
         return Start(base, revision)
-    kept_edits = next((each.edits for each in request.keyed if each.key == key), None)
-    if own.action == "publish" and own.before == base and (kept_edits is not None or _keeps_fields(own)):
-        return Start(own.after, revision, kept_edits)
-    if kept_edits is None:
+    keyed = request.find_keyed(key)
+    if keyed is not None:
+        is_outdated = own.before != base
+        return Start(base if is_outdated else own.after, revision, keyed.edits, is_outdated)
+    if own.action != "publish" or own.before != base or not _keeps_fields(own):
         name = reviews.show_id(request.id)
         raise ConfigRefused(f"{name} changes more than the content of {key[2]}, or is outdated: open a new request")
-    return Start(base, revision, kept_edits, is_outdated=True)
+    return Start(own.after, revision, kept_edits=None)
 
 
 def _keeps_fields(edit: Edit) -> bool:

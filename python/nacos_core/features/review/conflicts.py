@@ -29,6 +29,14 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
     if state[VersionState].used >= BASES_VERSION:
         _check_references(state, request, plan)
     _check_other_requests(state, request, plan)
+    _check_followers(state, request)
+
+
+def refuse_conflict(state: "StateMachine", other: Request) -> CommandRefused:
+    """Return the refusal of a request that cannot be applied together with another one."""
+    id = state[ChangeStore].find_id(other.name)
+    remedy = "withdraw it, and schedule the changes in the order of their times"
+    return CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
 
 
 def _check_access(state: "StateMachine", edit: Edit, earlier: Planned) -> None:
@@ -60,13 +68,48 @@ def _check_other_requests(state: "StateMachine", request: Request, plan: dict[Ke
     for other in _list_competing(reviews, request, keys):
         is_stale = reviews.is_stale(other)
         if other.name in earlier_names:
-            _check_earlier(state, other, request.at_ms, is_stale=is_stale)
+            _check_earlier(state, other, request, is_stale=is_stale)
         if outdates_itself or (not is_stale and reviews.is_stale(other, beside=request)):
-            id = state[ChangeStore].find_id(other.name)
-            remedy = "withdraw it, and schedule the changes in the order of their times"
-            raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
+            raise refuse_conflict(state, other)
         if not is_stale:
             _check_releases(state, other, request)
+
+
+def _check_followers(state: "StateMachine", request: Request) -> None:
+    """Refuse a request that gives later edits of keys a new base, unless all later changes can follow it."""
+    reviews = state[Reviews]
+    stored = reviews.get(request.id)
+    competing = _list_competing(reviews, request, list_used_keys(request.edits))
+    later = [each for each in competing if request.precedes(each) or (stored is not None and stored.precedes(each))]
+    moved: set[Key] = set()
+    for other in later:
+        already = reviews.list_behind(other)
+        moved.update(each.keyed.key for each in reviews.list_behind(other, beside=request) if each not in already)
+    for other in later:
+        shared = [key for key in moved if other.find_edit(key) is not None]
+        if not shared or reviews.is_stale(other):
+            continue
+        can_follow = all(other.find_keyed(key) and not _name_same_key(request, other, key) for key in shared)
+        if not can_follow or (request.precedes(other) and not _ends_in_time(reviews, request, other)):
+            raise refuse_conflict(state, other)
+
+
+def _name_same_key(one: Request, other: Request, key: Key) -> bool:
+    """Return whether two requests name the same key of a configuration. A whole content names none."""
+    own, others = one.find_keyed(key), other.find_keyed(key)
+    if own is None or others is None:
+        return False
+    return not {each.key for each in own.edits}.isdisjoint(each.key for each in others.edits)
+
+
+def _ends_in_time(reviews: Reviews, first: Request, second: Request) -> bool:
+    """Return whether a request has taken effect when the next one is due. Different keys may share a time."""
+    end_ms = _find_end_ms(reviews, first)
+    if not first.at_ms == end_ms == second.at_ms:
+        return end_ms < second.at_ms
+    shared = list_used_keys(second.edits) & {each.key for each in first.edits}
+    both = (first, second)
+    return all(each.find_keyed(key) and not _name_same_key(*both, key) for key in shared for each in both)
 
 
 def _list_competing(reviews: Reviews, request: Request, keys: set[Key]) -> Iterator[Request]:
@@ -79,12 +122,12 @@ def _list_competing(reviews: Reviews, request: Request, keys: set[Key]) -> Itera
             yield other
 
 
-def _check_earlier(state: "StateMachine", earlier: Request, at_ms: int, *, is_stale: bool) -> None:
-    """Refuse to build on a request that will not have taken effect at this time."""
+def _check_earlier(state: "StateMachine", earlier: Request, request: Request, *, is_stale: bool) -> None:
+    """Refuse to build on a request that will not have taken effect in time."""
     id = state[ChangeStore].find_id(earlier.name)
     if is_stale:
         raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
-    if _find_end_ms(state[Reviews], earlier) >= at_ms:
+    if not _ends_in_time(state[Reviews], earlier, request):
         raise CommandRefused(f"{id} changes the same, and is not done before this time: choose a later one")
 
 

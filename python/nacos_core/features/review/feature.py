@@ -7,8 +7,9 @@ from typing import Final
 from nacos_core.features.review.api import protections, requests, resuming
 from nacos_core.features.review.api.base_guard import BaseGuard
 from nacos_core.features.review.api.conditions import StrictConditions
+from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import ReviewGate
-from nacos_core.features.review.commands import authoring, decisions
+from nacos_core.features.review.commands import authoring, decisions, following
 from nacos_core.features.review.commands import protections as protection_commands
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
@@ -20,6 +21,7 @@ from nacos_core.server.writes import Step, passes_every_batch
 def _open(host: Host) -> None:
     state = host.context.state
     state[Values].add_schedule(state[Reviews].list_scheduled)
+    host.keep(KeyFollower(host.context))
 
 
 def _steps(host: Host) -> Iterator[Step]:
@@ -29,17 +31,20 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch)
     bases = BaseGuard(host.context)  # a plain publication has no condition
     yield Step("protections", bases.check, bases.check_all, passes_batch=passes_every_batch)
+    yield Step("receipt", None, warn=host.context.own(KeyFollower).follow_write)
 
 
 async def _start(host: Host) -> None:
-    host.keep_running(
-        "reviews", partial(run_schedule, host.context, host.proposer, lambda: host.raft.replica.is_leader)
-    )
+    def is_leader() -> bool:
+        return host.raft.replica.is_leader
+
+    host.keep_running("reviews", partial(run_schedule, host.context, host.proposer, is_leader))
+    host.keep_running("reviews", partial(host.context.own(KeyFollower).run, is_leader))
 
 
 FEATURE: Final = Feature(
     state=[Reviews],
-    commands=(*protection_commands.COMMANDS, *authoring.COMMANDS, *decisions.COMMANDS),
+    commands=(*protection_commands.COMMANDS, *authoring.COMMANDS, *decisions.COMMANDS, *following.COMMANDS),
     endpoints=[protections, requests, resuming],
     open=_open,
     steps=_steps,

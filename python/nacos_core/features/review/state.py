@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -12,12 +12,13 @@ from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import CONFIGURATION
+from nacos_core.features.config.versions import Version, read_version
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review import planned
 from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.values.state import Values
-from nacos_core.replication.commands import Refusal, find_resources, walk
+from nacos_core.replication.commands import Refusal, find_resources, md5, walk
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.keys import KeyEdit
@@ -72,6 +73,16 @@ class Keyed(msgspec.Struct, frozen=True, array_like=True):
     edits: tuple[KeyEdit, ...]
     conflict_md5: str = ""
     """Of a content on which the edits would not do the same. While that is its base, the request is outdated."""
+
+
+class Behind(NamedTuple):
+    """Edits of keys whose content must be computed again, because its base has changed."""
+
+    keyed: Keyed
+    before: Version
+    after: Version
+    """Both as the request has stored them."""
+    base: Version
 
 
 class Request(msgspec.Struct, frozen=True, array_like=True):
@@ -148,6 +159,14 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         """The time at which it is applied or deleted."""
         return self.at_ms if self.stage == "scheduled" else max(self.changed_ms, self.at_ms) + REQUEST_KEPT_MS
 
+    def find_edit(self, key: Key) -> Edit | None:
+        """Return its own edit of a configuration, or of one of its gray releases."""
+        return next((each for each in self.edits if each.key == key and each.action != "value.fill"), None)
+
+    def find_keyed(self, key: Key) -> Keyed | None:
+        """Return the keys that it changes in a configuration; None if it does not name them."""
+        return next((each for each in self.keyed if each.key == key), None)
+
     def describe_edits(self) -> Iterator[tuple[str, str, str]]:
         """Yield action, object and details of its changes for the audit log."""
         detail = f"request {self.id} of {self.author}"
@@ -191,6 +210,7 @@ class Reviews:
         self.token_creators: dict[str, tuple[int, str]] = {}
         """Time of creation and creator by the user name of an access token, if it was created during a protection."""
         self.on_change: Callable[[], None] = lambda: None
+        self.on_stored: Callable[[], None] = lambda: None
 
     def __iter__(self) -> Iterator[Request]:
         """Return the requests, the newest first."""
@@ -212,6 +232,10 @@ class Reviews:
     def list_held(self) -> list[Request]:
         """Return the schedules that a forced promotion holds, in the order of their times."""
         return sorted((each for each in self._requests.values() if each.is_held), key=lambda it: (it.at_ms, it.id))
+
+    def list_keyed(self) -> list[Request]:
+        """Return the pending requests that name keys, in the order of their times."""
+        return sorted((each for each in self._requests.values() if each.keyed), key=lambda it: (it.at_ms, it.id))
 
     def next_due(self, deletion_delay_ms: int = 0) -> Request | None:
         """Return the request that is applied or deleted first."""
@@ -255,8 +279,24 @@ class Reviews:
         plan = self.find_plan(msgspec.structs.replace(request, edits=find_edits(self._state, commands)))
         return commands, planned.project(self._state, commands, plan)
 
+    def list_behind(self, request: Request, *, is_due: bool = False, beside: Request | None = None) -> list[Behind]:
+        """Return the edits of keys of which it is not known yet whether they suit their new base. See ``is_stale``."""
+        plan = self.find_plan(request, beside) if request.keyed and not is_due else {}
+        found = []
+        for keyed in request.keyed:
+            key, edit = keyed.key, request.find_edit(keyed.key)
+            base = plan[key].version if key in plan else read_version(self._state.hub.configs.get(*key))
+            if base is None or edit is None or edit.before is None or edit.after is None:
+                continue
+            has_other_content = base.fields == edit.before.fields and base.content != edit.before.content
+            if has_other_content and md5(base.content) != keyed.conflict_md5:
+                found.append(Behind(keyed, edit.before, edit.after, base))
+        return found
+
     def is_stale(self, request: Request, *, is_due: bool = False, beside: Request | None = None) -> bool:
         """Return whether the commands of a pending request would no longer make the difference that it shows.
+
+        Edits that are behind do not count, so check ``list_behind`` too before the commands are applied.
 
         Args:
             is_due: they are applied now, so other open changes do not count.
@@ -272,6 +312,9 @@ class Reviews:
         except CommandRefused:
             return True
         stored = [planned.settle(self._state[ChangeStore], each) for each in request.edits]
+        if behind := {each.keyed.key for each in self.list_behind(request, is_due=is_due, beside=beside)}:
+            stored = [each for each in stored if each.key not in behind]
+            edits = [each for each in edits if each.key not in behind]
         if request.at_ms and self._state[VersionState].used >= planned.PLANNED_VERSION:
             for each in (stored, edits):  # a projection has the templates of a value in another order
                 each.sort(key=lambda it: (it.key, it.release))
@@ -340,9 +383,11 @@ class Reviews:
         Raises:
             CommandRefused: the pending requests are too many or too large.
         """
-        commands = request.commands if request.stage in PENDING else []
-        size = sum(map(len, commands)) + sum(each.bytes_count for each in request.edits)
-        request = msgspec.structs.replace(request, commands=commands, bytes_count=size)
+        if request.stage not in PENDING:
+            request = msgspec.structs.replace(request, commands=[], keyed=())
+        size = sum(map(len, request.commands)) + sum(each.bytes_count for each in request.edits)
+        size += sum(len(it.key) + len(it.value or "") for each in request.keyed for it in each.edits)
+        request = msgspec.structs.replace(request, bytes_count=size)
         stored = [*(each for each in self._requests.values() if each.id != request.id), request]
         room_bytes = _check_pending([each for each in stored if each.stage in PENDING], request.author)
         self._requests[request.id], self.last_id = request, max(self.last_id, request.id)
@@ -422,6 +467,7 @@ class Reviews:
     def _note_change(self) -> None:
         self.intercepted_namespaces = frozenset(self.protections)
         self.on_change()
+        self.on_stored()
 
     def intercept(self, command: "Command", index: int, now_ms: int) -> "RawOutcome":
         """See ``Interceptor.intercept``."""

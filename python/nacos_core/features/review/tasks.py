@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces, find_lost_reviewer
 from nacos_core.features.review.commands.decisions import REQUEST_LATE_MS_MAX, RunCheckedRequest, RunDueRequest
 from nacos_core.features.review.state import Request, Reviews
@@ -38,7 +39,9 @@ async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callab
         # A log that is this far ahead would take the request for missed. It waits for the correction.
         if seconds <= 0 and is_leader() and clock() - clock.agreed_ms() < REQUEST_LATE_MS_MAX // 2:
             try:
-                stage = await writes.apply(_build_run(context, request))
+                if request.stage == "scheduled":
+                    await context.own(KeyFollower).follow_one(request.id)
+                stage = await writes.apply(_build_run(context, reviews.get(request.id) or request))
             except NacosCoreError as error:
                 _logger.debug("cannot apply request %d now: %s", request.id, error)
             else:

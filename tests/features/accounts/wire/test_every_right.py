@@ -79,7 +79,7 @@ NEED_BOTH = {
     ("POST", f"/nacos/v3/{api}/cs/rollout{end}")
     for api in ("admin", "console")
     for end in ("", "/checked", "/pause", "/continue", "/abort")
-} | {("POST", f"/nacos/v3/{api}/cs/value/reveal") for api in ("admin", "console")}
+} | {("POST", f"/nacos/v3/{api}/cs/{end}") for api in ("admin", "console") for end in ("value/reveal", "config/key")}
 """Routes that need two rights: to read, and to write or use."""
 NOT_FOR_READERS = {
     ("GET", "/nacos/v3/admin/core/backup"),  # has the key of the tokens

@@ -26,6 +26,7 @@ from nacos_core.features.config.templates.value_uses import explain_forbidden, f
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.base_guard import find_bases
+from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.bases import Base, check_bases, without_planned_md5
 from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest
@@ -33,7 +34,16 @@ from nacos_core.features.review.commands.protections import Override, Permit
 from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
 from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX, check_conditions
 from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys
-from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
+from nacos_core.features.review.state import (
+    BASES_VERSION,
+    PENDING,
+    RESOURCES_VERSION,
+    Keyed,
+    Protection,
+    Reach,
+    Reviews,
+    explain_protection,
+)
 from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
@@ -166,16 +176,24 @@ class ReviewGate:
         if wish.at_ms:
             await use_version(context, PLANNED_VERSION)
         await context.writes.confirm()
+        if wish.at_ms and self._reviews.list_keyed():  # it may build on them
+            await context.own(KeyFollower).follow(
+                {it.key for each in commands for it in find_plain(context.state, each)}
+            )
         changes = await self._select_changes(request, wish, commands)
         bases: list[Base] = []
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
         self._foresee(wish.id, wish.user, wish.at_ms, changes or commands[:1], bases)
-        saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases))
+        keyed = tuple(Keyed(find_bases(each)[0].key, each.key_edits) for each in writes if each.key_edits)
+        await self._check_later(wish, changes, keyed)
+        saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases, keyed))
         assert isinstance(saved, int), "refusals are raised"
         details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
         context.note(request, "review.save", f"request {saved}", details)
 
         warnings = [text for each in writes for text in each.warnings]
+        if keyed and context.state[VersionState].used < BASES_VERSION:
+            warnings.append(f"a change of another key will outdate it, because {explain_unfinished(BASES_VERSION)}")
         for each in changes:
             warnings += warn_of_namespaces(context.state, each)
         return self._build_answer(saved, wish.stage, warnings)
@@ -236,6 +254,15 @@ class ReviewGate:
         if earlier := [state[ChangeStore].find_id(plan[each.key].name) for each in edits if each.key in plan]:
             raise NothingChanges(f"{NOTHING_TO_REVIEW} after {earlier[0]}. If that is cancelled, repeat this write")
         raise NothingChanges(NOTHING_TO_REVIEW)
+
+    async def _check_later(self, wish: _Wish, changes: list[Command], keyed: tuple[Keyed, ...]) -> None:
+        """Refuse whole contents that would outdate a later change of keys."""
+        request = self._reviews.get(wish.id) or StoredRequest(self._reviews.last_id + 1, wish.user, "", 0)
+        at_ms = request.at_ms if wish.at_ms is None else wish.at_ms
+        if at_ms and not keyed and request.author == wish.user and self._reviews.list_keyed():
+            request = msgspec.structs.replace(request, at_ms=at_ms, keyed=())
+            request = msgspec.structs.replace(request, edits=self._reviews.project(request, changes)[1])
+            await self._context.own(KeyFollower).check_later(request)
 
     def _list_planned(self, own_id: int) -> dict[Key, str]:
         """Return the configurations and values of the schedules and rollouts, each with the id of such a change."""
@@ -302,11 +329,13 @@ def _changes_nothing(context: "Context", command: Command, planned: Container[Ke
     return find_edits(context.state, [command])[0].is_empty
 
 
-def _build_saving(context: "Context", wish: _Wish, changes: list[Command], bases: list[Base]) -> Command:
+def _build_saving(
+    context: "Context", wish: _Wish, changes: list[Command], bases: list[Base], keyed: tuple[Keyed, ...]
+) -> Command:
     """Return the command that stores the request."""
     encoded = [encode(without_planned_md5(context.state, each)) for each in changes]
     save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
-    saving = save(wish.id, wish.user, wish.message, wish.at_ms, wish.stage != "open", encoded, tuple(bases))
+    saving = save(wish.id, wish.user, wish.message, wish.at_ms, wish.stage != "open", encoded, tuple(bases), keyed)
     return ScheduleRequest(saving, find_exempt_namespaces(context, wish.user)) if wish.stage == "scheduled" else saving
 
 

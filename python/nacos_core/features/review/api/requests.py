@@ -14,6 +14,7 @@ from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.review import differences
+from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
@@ -26,7 +27,7 @@ from nacos_core.features.review.visibility import Viewer, find_own_edits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.results.reviews import ReviewRequest, ShownRequest, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
-from nacos_core.server.call import Call, Deferred
+from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, optional_flag, text
@@ -39,6 +40,9 @@ if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
     from nacos_core.server.authorization import Action as Right
+
+APPROVALS_COUNT_MAX: Final = 100
+"""How often the approval of a request for keys is tried while changes of other keys come first."""
 
 _ID: Final = integer("id", "Number of the request.", required=ALWAYS)
 _COMMENT: Final = text("comment", "Comment for the author.")
@@ -143,6 +147,8 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
     elif require_user(context, call.request) != request.author or not _may_all(call, request, "r", "w"):
         raise Denied(f"{REFUSED} Only its author changes a request, with the right to write its configurations.")
     check_time(context, asked.at_ms)
+    await context.own(KeyFollower).follow_one(request.id)
+    await _check_later(call, request if asked.at_ms is None else msgspec.structs.replace(request, at_ms=asked.at_ms))
     if asked.renews:
         commands = context.state[Reviews].decode(request)
         await check_references(context, call.request, commands)
@@ -198,9 +204,34 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
             for entry in request.describe_edits():
                 call.note(*entry)
 
-    return _propose(
-        call, request, ApproveRequest(request.id, user, asked.revision, read_message(asked.comment)), record
-    )
+    await _check_later(call, request)
+    approval = ApproveRequest(request.id, user, asked.revision, read_message(asked.comment))
+    if not request.keyed:
+        return _propose(call, request, approval, record)
+    _when_decided(call, request, record)(await _approve_keys(call, approval))
+    return DEFERRED
+
+
+async def _approve_keys(call: Call, approval: ApproveRequest) -> "Result":
+    """Approve a request for keys on its latest base. Repeat that while changes of other keys come first."""
+    for _ in range(APPROVALS_COUNT_MAX):
+        try:
+            await call.context.own(KeyFollower).follow_one(approval.id)
+            return await call.context.writes.apply(approval, call.request)
+        except CasMismatch:
+            continue
+        except NacosCoreError as error:
+            return error.with_traceback(None)
+    return CommandRefused(f"changes of other keys came first {APPROVALS_COUNT_MAX} times: approve it again")
+
+
+async def _check_later(call: Call, request: Request) -> None:
+    """Refuse to give a request a place before a change of keys that it would outdate."""
+    if request.stage in PENDING and request.at_ms > call.context.log_clock():
+        try:
+            await call.context.own(KeyFollower).check_later(request)
+        except CommandRefused as error:
+            raise RequestError(409, CONFLICT, str(error)) from None
 
 
 class Closing(Parameters):
@@ -229,6 +260,13 @@ async def withdraw_request(call: Call, asked: Closing) -> Deferred:
 def _propose(
     call: Call, request: Request, command: "Command", record: "Callable[[Result], None]" = lambda _: None
 ) -> Deferred:
+    call.context.writes.propose(command, _when_decided(call, request, record), call.request)
+    return DEFERRED
+
+
+def _when_decided(call: Call, request: Request, record: "Callable[[Result], None]") -> "Callable[[Result], None]":
+    """Return the callback that answers with the result of a command for a request."""
+
     def show(outcome: "Result") -> ReviewRequest:
         record(outcome)
         now = call.context.state[Reviews].get(request.id)
@@ -243,7 +281,7 @@ def _propose(
             return RequestError(409, CONFLICT, f"the base of {_id_of(call, request)} has changed: {remedy}")
         return RequestError(409, CONFLICT, str(error)) if isinstance(error, CommandRefused) else error
 
-    return call.propose(command, show, explain)
+    return call.when_done(show, explain)
 
 
 def _find(call: Call, id: int, action: "Right") -> Request:

@@ -25,7 +25,7 @@ from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.merging import check_conditions, merge
 from nacos_core.features.review.resources import ResourceChange
-from nacos_core.features.review.state import BASES_VERSION, PENDING, RESOURCES_VERSION, Request, Reviews
+from nacos_core.features.review.state import BASES_VERSION, PENDING, RESOURCES_VERSION, Keyed, Request, Reviews
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, Refusal, encode, sum_growth
 from nacos_core.replication.versions import VersionState
 
@@ -49,6 +49,8 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     changes: list[bytes]
     bases: tuple[Base, ...] = ()
     """Members of 0.5.0 ignore this field. So before ``BASES_VERSION``, only the proposer checks the bases."""
+    keyed: tuple[Keyed, ...] = ()
+    """The edits of keys from which contents were computed. Before ``BASES_VERSION``, the members forget them."""
 
     def parts(self, state: "StateMachine") -> Parts:
         return REQUESTS, *map(state.decode_command, self.changes)
@@ -72,6 +74,11 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
         replaced = {each.key for each in find_edits(state, new)} if old.computed_keys else set()
         computed = (set(old.computed_keys) - replaced) | {each.key for each in bases}
         old = replace(old, computed_keys=tuple(sorted(computed & {each.key for each in edits})))
+        new_keyed = {each.key: each for each in self.keyed if bases}
+        keyed = [*(each for each in old.keyed if each.key not in replaced), *new_keyed.values()]
+        if any(each.before is None and each.key in new_keyed for each in edits):
+            return Refusal("cas")  # the MD5 of its base also suits a configuration that was removed meanwhile
+        old = replace(old, keyed=tuple(each for each in keyed if each.key in old.computed_keys))
         return find_refusal(state, commands) or _revise(state, old, self, commands, edits, now_ms)
 
     def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:

@@ -64,6 +64,8 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
             why = state[Reviews].explain_stale(request, f"the base of {state[Reviews].show_id(request.id)}")
             raise CommandRefused(f"{why}: {request.author} must renew it")
         if request.at_ms <= now_ms:
+            if state[Reviews].list_behind(request, is_due=True):
+                return Refusal("cas")
             return _carry_out(state, request, index, now_ms) or "applied"
         check_schedule(state, request, now_ms)
         publish_request(state, request, "review.decided", f"was approved by {self.user} and is scheduled", now_ms)
@@ -122,6 +124,8 @@ class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
             why = obstacle
         elif reviews.is_stale(request, is_due=True):
             why = reviews.explain_stale(request)
+        elif reviews.list_behind(request, is_due=True):
+            return ""  # the leader computes its content again, and then repeats this command
         elif not isinstance(outcome := _carry_out(state, request, index, now_ms), NotApplied):
             return outcome or "applied"
         elif outcome.kind.startswith("quota."):
