@@ -6,6 +6,8 @@ Each set-up is a new node that gets the same one-line edits of YAML of 5 KB over
 from __future__ import annotations
 
 import argparse
+import json
+import math
 import random
 import resource
 import subprocess
@@ -59,6 +61,8 @@ class Bench:
             "with a restricted user, audit and encryption": self._publish(*self._secured),
             "the same with validation": self._publish(*self._secured, "--config-validation", "error"),
             "the same with a webhook instead": self._publish(*self._secured, "--webhook-networks", "127.0.0.0/8"),
+            "change of one key, bare node": self._change_keys(),
+            "change of one key with a restricted user, audit and encryption": self._change_keys(*self._secured),
             **self._list_changes(),
             **self._export("1,000 files, a password in every third", 3),
             **self._export("1,000 files, one password", 1000),
@@ -81,6 +85,20 @@ class Bench:
             publish_all(node.port, token, forms[WRITERS_COUNT:])
             for count in range(PUBLICATIONS_COUNT if has_webhook else 0):
                 receiver.wait(count + 1)
+            time.sleep(0.3)  # for the audit log
+            return (read_tree_seconds(node) - before) / PUBLICATIONS_COUNT
+
+    def _change_keys(self, *options: str) -> float:
+        """A version without that route gets no figure."""
+        with self._node(*options) as node:
+            token = Accounts(node.port).add("team", public="rw") if options else ""
+            publish_all(node.port, token, make_edits()[:WRITERS_COUNT])
+            try:
+                change_keys(node.port, token, range(WRITERS_COUNT))
+            except RuntimeError:
+                return math.nan
+            before = read_tree_seconds(node)
+            change_keys(node.port, token, range(WRITERS_COUNT, WRITERS_COUNT + PUBLICATIONS_COUNT))
             time.sleep(0.3)  # for the audit log
             return (read_tree_seconds(node) - before) / PUBLICATIONS_COUNT
 
@@ -148,6 +166,19 @@ def publish_all(port: int, token: str, forms: list[dict[str, str]]) -> None:
             for form in forms[number::WRITERS_COUNT]:
                 body = urlencode(form | {"group": "G", "type": "yaml", "accessToken": token}).encode()
                 http.ask("POST", "/nacos/v1/cs/configs", None, body, FORM)
+
+    with ThreadPoolExecutor(WRITERS_COUNT) as pool:
+        list(pool.map(write, range(WRITERS_COUNT)))
+
+
+def change_keys(port: int, token: str, numbers: range) -> None:
+    def write(writer: int) -> None:
+        query = {"dataId": str(writer), "groupName": "G", "accessToken": token}
+        with closing(Http(port)) as http:
+            for number in numbers[writer::WRITERS_COUNT]:
+                edit = {"key": f"client-of-service-{number % (LINES_COUNT // 4)}.timeout-ms", "value": str(number)}
+                body = json.dumps({"edits": [edit]}).encode()
+                http.ask("POST", "/nacos/v3/admin/cs/config/key", query, body, "application/json")
 
     with ThreadPoolExecutor(WRITERS_COUNT) as pool:
         list(pool.map(write, range(WRITERS_COUNT)))

@@ -113,6 +113,12 @@ class Change:
     def is_rolling(self):
         return self.state in ("running", "waiting", "paused")
 
+    def follows(self, other):
+        """Return whether this is a change of a key that must stay valid when another change sets another key."""
+        if self.action != "set_key" or other.action not in ("set_key", "edit") or "steps" in self.terms | other.terms:
+            return False
+        return all(keys.keys().isdisjoint(other.meant.get(item, ())) for item, keys in self.meant.items())
+
     def apply_to(self, items):
         result = dict(items)
         for item, keys in self.meant.items():
@@ -237,7 +243,7 @@ class Model:
 
     def disturb_others(self, change):
         for other in self.list_overlapping(change):
-            if change not in other.builds_on:
+            if change not in other.builds_on and not other.follows(change):
                 other.is_disturbed = True
                 self.disturb_successors(other)
 

@@ -19,6 +19,7 @@ _TOPICS = (
     "start_gray resize_gray stop_gray promote_gray unset skip_weeks",
     "roll_back unset skip_weeks read_event cancel",
     "apply export_and_import clone switch_protection cancel",
+    "set_key edit renew cancel",
 )
 """Steps that have much to do with each other. A fault that needs five of them is too rare in a mix of all."""
 

@@ -121,19 +121,24 @@ class Site(ExitStack):
         headers = {"accessToken": log_in(port, user, ADMINISTRATOR_PASSWORD), "Content-Type": "application/json"}
         places = [{"namespaceId": each.namespace, "groupName": GROUP, "dataId": each.name} for each in sources]
         ids = [call_http(port, "GET", _CONFIG_PATH, each, headers=headers).json["data"]["id"] for each in places]
-        query = {"namespaceId": namespace, "policy": "OVERWRITE", "changeMessage": message}
-        if at:
-            query |= {"review": "scheduled", "reviewAt": round(at.timestamp() * 1000)}
-        if review:
-            query["review"] = "open"
-        if override:
-            query["review"] = "override"
+        query = _build_terms(message, review, at, override) | {"namespaceId": namespace, "policy": "OVERWRITE"}
         body = json.dumps([{"configId": id} for id in ids]).encode()
         answer = call_http(port, "POST", f"{_CONFIG_PATH}/clone", query, body, headers)
         if answer.status >= 400:
             raise nacos_core.ServerRefused(answer.text, answer.status)
         own = [each for each in self.client().changes.list(since=self.now) if each.message.endswith(message)]
         return Change(own[0].change_id, own[0].state) if own else Change("", "unchanged")
+
+    def set_key(self, user, item, key, value, *, message, review=False, at=None, override=None, steps=None):
+        """Change a key over HTTP, so that the server alone computes the content."""
+        query = _build_terms(message, review, at, override) | {"groupName": GROUP, "dataId": item.name}
+        plan = {"plan": {"steps": "100", "pauseSeconds": 1}} if steps else {}
+        sender = User(self.server.port, log_in(self.server.port, user, ADMINISTRATOR_PASSWORD))
+        body = json.dumps({"edits": [{"key": key, "value": value}]} | plan).encode()
+        answer = sender.ask("POST", f"{_CONFIG_PATH}/key", body, namespaceId=item.namespace, **query)
+        if answer.status >= 400:
+            raise nacos_core.ServerRefused(answer.text, answer.status)
+        return Change(answer.json["data"]["changeId"], answer.json["data"]["state"])
 
     def read_items(self):
         """Return all items as the client shows them."""
@@ -173,6 +178,17 @@ class Site(ExitStack):
             keys = {"text": each.current.text, "is_secret": each.is_secret, "shared_with": each.current.shared_with}
             items[Item("value", each.namespace, each.name)] = keys
         return items
+
+
+def _build_terms(message, review, at, override):
+    query = {"changeMessage": message}
+    if at:
+        query |= {"review": "scheduled", "reviewAt": round(at.timestamp() * 1000)}
+    if review:
+        query["review"] = "open"
+    if override:
+        query["review"] = "override"
+    return query
 
 
 def _parse_stored(config):

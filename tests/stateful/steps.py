@@ -211,6 +211,16 @@ class Steps(RuleBasedStateMachine):
 
         self.write(Change("edit", {item: meant}, base={item: {key: seen[key]}}), way, send)
 
+    @needs("config")
+    @rule(position=positions, key=st.sampled_from("xy"), value=st.sampled_from("124"), way=ways)
+    def set_key(self, position, key, value, way):
+        item = pick(self.model.list_items("config"), position)
+        self.world.write(
+            Change("set_key", {item: {key: value}}, base={item: {}}),
+            way,
+            lambda client, **terms: self.site.set_key(way.user, item, key, value, **terms),
+        )
+
     def list_pairs(self):
         return [item for item in self.model.list_items("config") if opposite(item) in self.model.items]
 

@@ -92,6 +92,9 @@ class World:
         if change.action == "set" and change.terms.keys() == {"at"}:  # on at eight, off at ten
             others = self.model.list_overlapping(change)
             return any(it.is_disturbed or it.terms.keys() != {"at"} or it.at > change.at - MOMENT for it in others)
+        if change.action == "set_key" and change.terms.keys() == {"at"}:  # different keys do not meet
+            others = self.model.list_overlapping(change)
+            return any(it.is_disturbed or not it.follows(change) for it in others)
         if change.base and any(it.is_rolling for it in self.model.list_overlapping(change)):
             return True
         return bool(change.terms) or change.action == "apply"

@@ -57,7 +57,7 @@ from nacos_core.features.review.commands.protections import (
     Unprotect,
     UnprotectAndAnnounce,
 )
-from nacos_core.features.review.state import Keyed, Reviews
+from nacos_core.features.review.state import BASES_VERSION, Keyed, Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
@@ -68,6 +68,7 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
+from nacos_core.replication.versions import VersionState
 from nacos_core.results.keys import KeyEdit
 
 if TYPE_CHECKING:
@@ -135,6 +136,7 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield NoteConditions([(SERVICE, Condition(), Condition("down"))])
     yield DismissService(SERVICE, 1)
     yield ShiftTime(1)
+    yield from _keyed_request(state)
     yield FinishUpgrade(3)  # only the entry around it changes something
 
 
@@ -275,13 +277,18 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     at_ms = reviews.get(reviews.last_id).changed_ms + 2500
     yield ScheduleRequest(SaveRequest(0, "ann", "why", at_ms, True, [encode(publish("i"))]), [])
     yield RunCheckedRequest(reviews.last_id)
-    key, seen = publish("i").key, md5(publish("i").content)
-    saving = request(replace(publish("i"), content=b"a: 2"))
-    yield replace(saving, bases=(Base(key, seen),), keyed=(Keyed(key, (KeyEdit("a", "2"),)),))
-    yield replace(publish("i"), content=b"b: 1")
-    yield RebaseRequest(reviews.last_id, 1, key, md5(b"b: 1"), True, b"a: 2\nb: 1")
     yield Protect("dev")
     yield UnprotectAndAnnounce(Unprotect("dev"), "nacos")
+
+
+def _keyed_request(state: StateMachine) -> Iterator[Command]:
+    state[VersionState].used = BASES_VERSION
+    first = publish("j")
+    yield first
+    saving = request(replace(first, content=b"a: 2"))
+    yield replace(saving, bases=(Base(first.key, md5(first.content)),), keyed=(Keyed(first.key, (KeyEdit("a", "2"),)),))
+    yield replace(first, content=b"b: 1")
+    yield RebaseRequest(state[Reviews].last_id, 1, first.key, md5(b"b: 1"), True, b"a: 2\nb: 1")
 
 
 def _webhooks(state: StateMachine) -> Iterator[Command]:

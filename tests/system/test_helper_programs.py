@@ -30,7 +30,7 @@ def parse_imports(node: ast.AST) -> set[str]:
 
 
 def test_all_programs_are_found():
-    assert len(PROGRAMS) == 3
+    assert len(PROGRAMS) == 4
 
 
 @pytest.mark.parametrize("program", PROGRAMS)

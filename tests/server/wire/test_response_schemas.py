@@ -29,6 +29,7 @@ NEW = [
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "1"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "2", "betaIps": "10.0.0.1"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "3", "grayPercent": "10", "grayName": "own"}),
+    ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a.yaml", "content": "x: 1"}),
     ("POST", f"{V3}/cs/value", {"namespaceId": NAMESPACE, "name": "host", "value": "db1"}),
     ("POST", f"{V3}/ns/instance", PLACE | {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}),
     (
@@ -100,6 +101,7 @@ def event_id(node: NodeThread) -> str:
 def test_response_has_the_described_schema(node: NodeThread, event_id: str, method: str, path: str) -> None:
     values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
     values |= AI | {"resourceType": "prompt"} if "/ai/" in path else {}
+    values |= {"dataId": "a.yaml", "key": "x", "changes": "true"} if "/config/key/" in path else {}
     values |= {"name": "host"} if path.endswith("/cs/value") else {}
     values |= {"id": f"event-{event_id}"} if path.endswith(("/admin/change", "/console/change")) else {}
     if path.endswith("/change/list"):

@@ -94,6 +94,7 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, 
         names = api.parameters(method, path)
         wanted = ("tenant", "group", "nid", "id", "old", "new", "grayName", *KEY)
         plain = {name: NAMES.get(name, "a") for name in names if names[name] or name in wanted}
+        plain |= {"key": "host"} if path.endswith("/key/history") else {}
         sent = re.sub(r"\{(\w+)\}", lambda name: NAMES.get(name[1], "a"), path)
         variants = [dict([each.route.variant.value]) for each in NODE_ROUTES.operations[method, path].variants]
         options = [
@@ -101,6 +102,8 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, 
             {"reveal": "true"},
             {"withViewed": "true"},
             {"ids": "1"},
+            {"key": "password"},
+            {"changes": "true"},
             {"dataId": "cipher-a"},
             {"dataId": "rolled"},
         ]
@@ -120,8 +123,9 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, 
     connection.close()
     assert get(node, viewer, "config/version").status == 200, "the login was valid until the end"
     views = ("config/version", "config/gray/versions", "history/change", "history/pair")
-    differences = {f"/nacos/v3/{each}/change/difference" for each in ("admin", "console")}
-    assert {each for each in shown if "/review" not in each} == {f"{CONSOLE}/{each}" for each in views} | differences
+    ends = ("change/difference", "cs/config/key/list", "cs/config/key/history")
+    of_both = {f"/nacos/v3/{each}/{end}" for each in ("admin", "console") for end in ends}
+    assert {each for each in shown if "/review" not in each} == {f"{CONSOLE}/{each}" for each in views} | of_both
     assert any("/review" in each for each in shown)
 
 
