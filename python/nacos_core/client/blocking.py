@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.changes import BlockingChanges
     from nacos_core.client.administration.cluster import BlockingCluster
     from nacos_core.client.administration.gray import BlockingGrayReleases
+    from nacos_core.client.administration.keys import BlockingKeys
     from nacos_core.client.administration.namespaces import BlockingNamespaces
     from nacos_core.client.administration.older_names import BlockingOlderNames
     from nacos_core.client.administration.values import BlockingValues
@@ -301,6 +302,7 @@ class BlockingClient:
     """The services of the namespace."""
     locks: BlockingLockClient
     """The locks of the cluster."""
+    keys: LazyPart["BlockingKeys"] = LazyPart("keys", "Keys")
     values: LazyPart["BlockingValues"] = LazyPart("values", "Values")
     gray: LazyPart["BlockingGrayReleases"] = LazyPart("gray", "GrayReleases")
     ai: LazyPart["BlockingAiRegistry"] = LazyPart("ai", "AiRegistry")

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.changes import Changes
     from nacos_core.client.administration.cluster import Cluster
     from nacos_core.client.administration.gray import GrayReleases
+    from nacos_core.client.administration.keys import Keys
     from nacos_core.client.administration.namespaces import Namespaces
     from nacos_core.client.administration.values import Values
     from nacos_core.client.administration.webhooks import Webhooks
@@ -53,6 +54,7 @@ class Client:
     """The services of the namespace."""
     locks: LockClient
     """The locks of the cluster."""
+    keys: LazyPart["Keys"] = LazyPart("keys", "Keys")
     values: LazyPart["Values"] = LazyPart("values", "Values")
     gray: LazyPart["GrayReleases"] = LazyPart("gray", "GrayReleases")
     ai: LazyPart["AiRegistry"] = LazyPart("ai", "AiRegistry")
@@ -83,6 +85,8 @@ class Client:
         return None if server is None else server.url
 
     def _open_part(self, module: Any, name: str) -> Any:
+        if name == "Keys":  # it publishes whole contents to servers that know no keys
+            return module.Keys(self._session.remote, self.config)
         return getattr(module, name)(self._session.remote)
 
 

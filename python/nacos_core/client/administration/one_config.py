@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+import anyio.to_thread
 import msgspec
 
 from nacos_core.client.administration import effects, rollouts
@@ -276,3 +277,22 @@ async def read_stored(remote: Remote, data_id: str, group: str) -> StoredConfig 
         query = {"tenant": tenant, "group": group, "dataId": data_id, "show": "all"}
         found = await remote.send("GET", "/nacos/v1/cs/configs", **query)
     return decode(found | {"values": "values" in found}, StoredConfig) if found else None
+
+
+async def read_existing(remote: Remote, data_id: str, group: str) -> StoredConfig:
+    """Do as ``read_stored``, but raise ``NotFound`` instead of returning None."""
+    if (found := await read_stored(remote, data_id, group)) is None:
+        raise NotFound(f"{remote.namespace} has no {data_id} of group {group}")
+    return found
+
+
+async def find_hidden_lines(remote: Remote, data_id: str, group: str, stored: StoredConfig) -> set[str]:
+    """Return the lines that the server masks, if it masks more than this client would: it knows the named secrets."""
+    from nacos_core.formats.masking.hiding import hide  # it takes long to import
+
+    with suppress(NotFound):  # Nacos hides nothing
+        query = remote.name_config(data_id, group) | {"secrets": "hide"}
+        hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
+        if hidden != await anyio.to_thread.run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id):
+            return set(stored.content.splitlines()) - set(hidden.splitlines())
+    return set()

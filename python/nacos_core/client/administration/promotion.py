@@ -1,7 +1,7 @@
 """Compares two namespaces by key, also of two clusters, and plans the copy of chosen keys."""
 
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import NamedTuple
 
@@ -10,7 +10,7 @@ import anyio
 from nacos_core.client import contexts
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import warn
-from nacos_core.client.administration.one_config import VERSION_PATH, read_stored
+from nacos_core.client.administration.one_config import find_hidden_lines, read_stored
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, ServerRefused
@@ -22,7 +22,7 @@ from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
-from nacos_core.formats.masking.hiding import MASK, hidden_difference, hide
+from nacos_core.formats.masking.hiding import MASK, hidden_difference
 from nacos_core.results.config import StoredConfig
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
@@ -103,12 +103,8 @@ class Sides:
         """Return the pair, and whether this client finds all of its secrets. Servers also hide the named ones."""
         new, old = (StoredContent(each.content, each.type or DEFAULT_TYPE, each.values) for each in stored)
         known: set[str] = set()
-        for remote, version in ((self._source, new), (self._target, old)):
-            with suppress(NotFound):  # Nacos hides nothing
-                query = remote.name_config(data_id, group) | {"secrets": "hide"}
-                hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
-                if hidden != await anyio.to_thread.run_sync(hide, version.content, version.type, data_id):
-                    known |= set(version.content.splitlines()) - set(hidden.splitlines())
+        for remote, version in zip((self._source, self._target), stored, strict=True):
+            known |= await find_hidden_lines(remote, data_id, group, version)
         return await anyio.to_thread.run_sync(Pair, data_id, new, old, known), not known
 
 

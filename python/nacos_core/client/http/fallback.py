@@ -52,6 +52,11 @@ class Fallback:
                     return False
         return await self._session.is_nacos(over=self)
 
+    async def has_grpc(self) -> bool:
+        """Return whether the session has had a gRPC connection. From then on, no request falls back to HTTP."""
+        await self.is_nacos()  # it tries to connect
+        return bool(self._session._connection_count)
+
     @property
     def _uses_http(self) -> bool:
         return self._session.grpc_failure is not None and not self._session._connection_count

@@ -1,0 +1,173 @@
+"""``client.keys`` (docs/reference/keys.md)."""
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final, TypeAlias, Unpack
+
+import msgspec
+
+from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.remote import Remote, encode, name_override
+from nacos_core.client.administration.terms import Change, Terms, submittable
+from nacos_core.client.answers import decode
+from nacos_core.client.errors import NoSuchRoute, NotFound
+from nacos_core.client.spelling import option
+from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.items import one_page
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import SettingsError
+from nacos_core.results.keys import ConfigKey, KeyEdit, KeyHistory, KeyList, KeysChanged, Spelling
+
+if TYPE_CHECKING:
+    from nacos_core.client.administration.config import Configurations
+    from nacos_core.client.administration.local_keys import LocalKeys
+
+KeyValue: TypeAlias = str | int | float | bool | Sequence[object]
+
+_PATH: Final = "/nacos/v3/admin/cs/config/key"
+_NO_HISTORY: Final = (
+    "this server has no history of keys: it is Nacos, or an older version. "
+    "`nacos-core config history` lists the versions of the whole content"
+)
+
+
+class Keys:
+    """The single keys of configurations in YAML, properties and JSON. A write leaves all other bytes as they are.
+
+    Secrets are masked unless ``reveal`` is set, which the audit log records. With ``dry_run``, a write is only checked.
+    """
+
+    def __init__(self, remote: Remote, configs: "Configurations") -> None:
+        self._remote, self._configs = remote, configs
+
+    @one_page
+    async def list(self, data_id: str, *, group: str = DEFAULT_GROUP, reveal: bool = False) -> Sequence[ConfigKey]:
+        """Iterate over the keys of a configuration, in their order."""
+        return await self._read(data_id, group, None, reveal=reveal)
+
+    async def get(self, data_id: str, key: str, *, group: str = DEFAULT_GROUP, reveal: bool = False) -> ConfigKey:
+        """Return a key with its value. If that has a mask, ``is_hidden`` is set, and the client logs a warning.
+
+        Raises:
+            NotFound: the configuration or the key does not exist.
+        """
+        _check_name(key)
+        (found,) = await self._read(data_id, group, key, reveal=reveal)
+        if found.is_hidden:
+            warn(f"the value of {key} is masked: {option('--reveal', 'reveal=True')} gives it with its secret")
+        return found
+
+    async def history(self, data_id: str, key: str, *, group: str = DEFAULT_GROUP, reveal: bool = False) -> KeyHistory:
+        """Return the changes of a key, newest first, and how far back they reach."""
+        _check_name(key)
+        query = self._name(data_id, group, key, reveal=reveal)
+        return await self._remote.lacking(_NO_HISTORY).get(f"{_PATH}/history", KeyHistory, **query)
+
+    async def set(
+        self,
+        data_id: str,
+        key: str | Mapping[str, KeyValue],
+        value: KeyValue | None = None,
+        *,
+        remove: Sequence[str] = (),
+        group: str = DEFAULT_GROUP,
+        spelling: Spelling = "kept",
+        dry_run: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Change[KeysChanged]:
+        """Set one key, or all keys of a mapping as one change. The configuration must exist.
+
+        Args:
+            value: a number, a boolean and a list keep their type. A ``str`` is read as ``spelling`` says.
+            remove: keys that the same change removes.
+            spelling: with ``kept``, a ``str`` becomes a text, unless it fits the number or boolean that it replaces.
+        """
+        if isinstance(key, Mapping) and value is not None:
+            raise SettingsError("give either a key with its value, or a mapping of keys to values")
+        given = key.items() if isinstance(key, Mapping) else [(key, value)]
+        edits = [_to_edit(name, each, spelling) for name, each in given]
+        return await self._change(data_id, group, [*edits, *_to_removals(remove)], dry_run, terms)
+
+    async def remove(
+        self,
+        data_id: str,
+        key: str | Sequence[str],
+        *,
+        group: str = DEFAULT_GROUP,
+        dry_run: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Change[KeysChanged]:
+        """Remove one key, or several as one change. Each must exist."""
+        return await self._change(data_id, group, _to_removals(key), dry_run, terms)
+
+    async def _read(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> Sequence[ConfigKey]:
+        query = self._name(data_id, group, key, reveal=reveal)
+        try:
+            return decode(await self._remote.admin.request("GET", f"{_PATH}/list", query), KeyList).keys
+        except NoSuchRoute:
+            return await self._open_locally(data_id, group).read(key, reveals=reveal)
+
+    @submittable
+    async def _change(
+        self, data_id: str, group: str, edits: Sequence[KeyEdit], dry_run: bool, terms: Terms
+    ) -> Change[KeysChanged]:
+        remote = self._remote.on(name_override(terms), has_steps=True)
+        query = remote.name_config(data_id, group) | encode(changeMessage=remote.reason or None, dryRun=dry_run or None)
+        body = msgspec.json.encode({"edits": edits, "plan": remote.steps or None})
+        try:
+            done = decode(await remote.admin.send_json(_PATH, query, body), KeysChanged)
+        except NoSuchRoute:
+            return await self._open_locally(data_id, group).change(edits, terms, is_dry_run=dry_run)
+        warn(*map(respell, done.warnings))
+        if done.state in ("unchanged", "checked"):
+            return Change("", done.state, done)
+        change = remote.conclude(done, done.change_id)
+        return change if done.state == "done" else Change(change.id, "running", cluster=change.cluster)
+
+    def _name(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> dict[str, str]:
+        return self._remote.name_config(data_id, group) | encode(key=key, secrets="reveal" if reveal else "hide")
+
+    def _open_locally(self, data_id: str, group: str) -> "LocalKeys":
+        from nacos_core.client.administration.local_keys import LocalKeys  # the readers take long to import
+
+        return LocalKeys(self._remote, self._configs, data_id, group)
+
+
+def _check_name(key: object) -> None:
+    if not isinstance(key, str):
+        raise SettingsError(f"a key must be a text, got a {type(key).__name__}")
+    if not key:  # a server would take an empty parameter for none
+        raise NotFound("the name of the key is empty")
+
+
+def _to_removals(keys: str | Sequence[str]) -> list[KeyEdit]:
+    names = [keys] if isinstance(keys, str) else list(keys)
+    for each in names:
+        _check_name(each)
+    return [KeyEdit(each, None) for each in names]
+
+
+def _to_edit(key: str, value: object, spelling: Spelling) -> KeyEdit:
+    """Return the edit that sets a key. Its errors quote no value, which may be a secret."""
+    _check_name(key)
+    if value is None:
+        raise SettingsError(f"the value of {key} is None: to remove the key, use remove")
+    if isinstance(value, Mapping):
+        raise SettingsError(f"the value of {key} is a mapping: set each of its keys, as {key}.NAME")
+    if isinstance(value, str):
+        return KeyEdit(key, value, spelling)
+    try:
+        return KeyEdit(key, json.dumps(value, ensure_ascii=False, allow_nan=False), "json")
+    except (TypeError, ValueError):
+        kinds = "a text, a finite number, a boolean, or a list of such values"
+        raise SettingsError(f"the value of {key} must be {kinds}, got a {type(value).__name__}") from None
+
+
+class BlockingKeys(FoundPart[Keys]):
+    """The methods of ``Keys`` for any thread."""
+
+    list = blocking_items(Keys.list)
+    get = blocking(Keys.get)
+    history = blocking(Keys.history)
+    set = blocking(Keys.set)
+    remove = blocking(Keys.remove)

@@ -1,0 +1,150 @@
+"""Reads and edits keys in place of Nacos or an older server, which know only whole contents."""
+
+import random
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final, cast
+
+import anyio
+from anyio.to_thread import run_sync
+from msgspec.structs import replace
+
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.effects import list_earlier
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.one_config import find_hidden_lines, read_existing
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.administration.terms import Change, Terms
+from nacos_core.client.errors import NotFound, NotSupported, Unreachable
+from nacos_core.client.http.fallback import Fallback
+from nacos_core.client.http.location import is_before
+from nacos_core.client.spelling import option
+from nacos_core.errors import CasMismatch, ConfigRefused
+from nacos_core.formats.content_types import DEFAULT_TYPE
+from nacos_core.formats.keys.admission import check_edits
+from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.editing import Edited, edit_keys
+from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.keys.reading import StoredContent, choose_format
+from nacos_core.formats.masking.hiding import hidden_difference
+from nacos_core.results.config import StoredConfig
+from nacos_core.results.keys import ConfigKey, KeyEdit, KeysChanged
+
+ATTEMPTS_COUNT_MAX: Final = 10
+_PAUSE_SECONDS: Final = 0.1
+"""The longest pause after the first conflict. It grows with each further one."""
+
+
+class LocalKeys:
+    """The keys of one configuration."""
+
+    def __init__(self, remote: Remote, configs: Configurations, data_id: str, group: str) -> None:
+        self._remote, self._configs = remote, configs
+        self._data_id, self._group = data_id, group
+        self._kind = ""
+        """Of the server, once a change has asked for it."""
+
+    async def read(self, key: str | None, *, reveals: bool) -> list[ConfigKey]:
+        """Return all keys, or the named one."""
+        content = await self._parse(await self._read_stored())
+        if key is None:
+            return await run_sync(lambda: content.list_keys(reveals=reveals))
+        if (found := await run_sync(lambda: content.find(key, reveals=reveals))) is None:
+            hidden = f" ({option('--reveal', 'reveal=True')} also finds the keys in lines with a named secret)"
+            raise NotFound(f"{content.explain_missing(key)}{hidden if content.known and not reveals else ''}")
+        return [found]
+
+    async def change(self, edits: Sequence[KeyEdit], terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
+        """Publish the edited content under the condition that it has not changed. Begin again after a conflict."""
+        check_edits(edits)
+        self._kind = await self._remote.admin.identify()
+        await self._require_condition(self._kind)
+        chance = random.Random()
+        for number in range(ATTEMPTS_COUNT_MAX):
+            await anyio.sleep(chance.uniform(0, number * _PAUSE_SECONDS))  # so that two writers do not meet again
+            with suppress(CasMismatch):
+                return await self._attempt(edits, terms, is_dry_run=is_dry_run)
+        attempts = f"each of {ATTEMPTS_COUNT_MAX} attempts"
+        raise CasMismatch(f"other writers have changed {self._data_id} during {attempts}: repeat the change later")
+
+    async def _attempt(self, edits: Sequence[KeyEdit], terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
+        base = await self._read_stored()
+        before = await self._parse(base)
+        edited = await run_sync(edit_keys, before, edits)
+        shown = await run_sync(self._describe, before, edited)
+        if not edited.changed:
+            await self._refuse_if_planned(terms)
+            return Change("", "unchanged", replace(shown, state="unchanged"))
+        if is_dry_run:
+            warn(*edited.warnings)
+            return Change("", "checked", shown)
+        done = await self._publish(base, edited.content.stored.content, terms)
+        if self._kind != "nacos-core":
+            await self._check_stored(edited)
+        warn(*edited.warnings)
+        details = replace(shown, change_id=done.id, state="done") if done.state == "done" else None
+        return cast("Change[KeysChanged]", replace(done, details=details))
+
+    async def _publish(self, base: StoredConfig, content: str, terms: Terms) -> Change[str]:
+        if not base.md5:  # an empty condition is none
+            raise NotSupported(f"nothing was changed, because this server does not name the MD5 of {self._data_id}")
+        if await self._read_stored() != base:  # the condition would pass after a removal
+            raise CasMismatch
+        return await self._configs.set(
+            self._data_id, content, group=self._group, cas_md5=base.md5, values=base.values or None, **terms
+        )
+
+    async def _check_stored(self, edited: Edited) -> None:
+        """Raise ``CasMismatch`` if the server has confirmed a write, but does not have its keys.
+
+        Nacos confirms a gray release whose condition has failed (differences.md), so its word alone is not enough.
+        """
+        with suppress(Unreachable, NotFound, Uncertain):  # then the confirmation is all that is known
+            found = await self._read_stored()
+            if found.content != edited.content.stored.content:
+                present = await self._parse(found)
+                if any(present.differs(edited.content, key) for key in edited.changed):
+                    raise CasMismatch
+
+    async def _require_condition(self, kind: str) -> None:
+        """Refuse a server that would ignore the condition, and so lose the change of another writer."""
+        if kind == "nacos-core" or _checks_over_http(kind):
+            return
+        if is_before(kind, 2, 0):
+            why = f"{kind} has no conditional write"
+        elif await Fallback(self._configs._session).has_grpc():
+            return
+        else:
+            why = f"{kind or 'this server'} may ignore a condition over HTTP, and its gRPC port does not answer"
+        raise NotSupported(f"nothing was changed, because {why}: a key could undo the change of another writer")
+
+    async def _refuse_if_planned(self, terms: Terms) -> None:
+        """Refuse to call a scheduled change needless if another one may change its keys before."""
+        key = self._remote.name_config(self._data_id, self._group)
+        if earlier := await list_earlier(self._remote, key, terms.get("at")):
+            why = f"the keys have these values now, but {earlier[0]} changes {self._data_id} first"
+            raise ConfigRefused(f"{why}: set them after that, or schedule a whole content")
+
+    async def _read_stored(self) -> StoredConfig:
+        return await read_existing(self._remote, self._data_id, self._group)
+
+    async def _parse(self, found: StoredConfig) -> KeyedContent:
+        stored = StoredContent(found.content, found.type or DEFAULT_TYPE, found.values)
+        format = choose_format(self._data_id, stored.type)
+        known = await find_hidden_lines(self._remote, self._data_id, self._group, found)
+        return await run_sync(KeyedContent, stored, format, known)
+
+    def _describe(self, before: KeyedContent, edited: Edited) -> KeysChanged:
+        changes = [edited.content.describe_change(before, key) for key in edited.changed]
+        difference = ""
+        if before.known:  # only the server knows these secrets, so no new text can be searched for them
+            changes = []
+        else:
+            contents, name = (before.stored.content, edited.content.stored.content), self._data_id
+            difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
+        return KeysChanged("", "checked", changes, difference, edited.warnings)
+
+
+def _checks_over_http(kind: str) -> bool:
+    """Return whether a result of ``identify`` names Nacos 2.3 or later. Earlier ones check only over gRPC."""
+    return kind.removeprefix("Nacos ")[:1].isdecimal() and not is_before(kind, 2, 3)

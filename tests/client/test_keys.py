@@ -1,0 +1,100 @@
+"""`client.keys`, at this server and at one that lacks its routes. Conflicts are in `tests/nacos/test_keys.py`."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import nacos_core
+from support import stopped
+from support.patience import PATIENCE_S
+
+NAME = "a.yaml"
+CONTENT = "pool: 5 # why\nname: x\npassword: Xk29fjq81z\n"
+LATER = datetime.now(UTC) + timedelta(days=2)
+
+
+@pytest.fixture
+def server():
+    with stopped.server() as running:
+        running.config.publish(NAME, CONTENT)
+        yield running
+
+
+@pytest.fixture(params=["routes", "older"])
+def client(request, server, monkeypatch):
+    if request.param == "older":
+        monkeypatch.setattr("nacos_core.client.administration.keys._PATH", "/nacos/v3/admin/cs/config/absent")
+    with nacos_core.connect(server.url, request_timeout_seconds=PATIENCE_S) as opened:
+        yield opened
+
+
+def read(client):
+    return client.config.stored(NAME).content
+
+
+def test_values_keep_their_types(client):
+    values = {"pool": "6", "name": 7, "text": "8", "on": True, "share": 0.5, "hosts": ["a", 1]}
+    change = client.keys.set(NAME, values, remove=["password"], message="why")
+    assert read(client) == 'pool: 6 # why\nname: 7\ntext: "8"\n"on": true\nshare: 0.5\nhosts: ["a", 1]\n'
+    assert (change.state, change.warnings) == ("done", ("the type of name changes from text to number",))
+    assert [each.key for each in change.details.changes] == [*values, "password"]
+    assert ("Xk29" in str(change), client.changes.get(change).change.message) == (False, "why")
+    client.changes.undo(change)
+    assert read(client) == CONTENT
+
+
+def test_secret_is_masked_with_a_warning(client, caplog):
+    assert [each.value for each in client.keys.list(NAME)] == ["5", "x", "******"]
+    assert (client.keys.get(NAME, "password").is_hidden, "reveal=True" in caplog.text) == (True, True)
+    assert client.keys.get(NAME, "password", reveal=True).value == "Xk29fjq81z"
+
+
+def test_named_secret_in_a_plain_content_is_masked(client):
+    client.values.set("token", "a-named-text-123", secret=True)
+    client.config.publish(NAME, "pool: 5\nplain: a-named-text-123\n")
+    shown = [list(client.keys.list(NAME)), client.keys.set(NAME, "copy", "a-named-text-123")]
+    assert "a-named-text" not in str(shown)
+
+
+def test_missing_key_or_configuration_is_not_found(client):
+    for call in (
+        lambda: client.keys.get(NAME, "pol"),
+        lambda: client.keys.get(NAME, ""),
+        lambda: client.keys.get("b.yaml", "pool"),
+        lambda: client.keys.set("b.yaml", "pool", 1),
+    ):
+        with pytest.raises(nacos_core.NotFound):
+            call()
+    assert client.config.stored("b.yaml") is None
+
+
+@pytest.mark.parametrize("arguments", [("a",), ("a", {"b": 1}), ({"a": None},), ({"a": 1}, 2), ("a", b"x"), (1, 1)])
+def test_unclear_value_is_refused(server, arguments):
+    with nacos_core.connect(server.url) as client, pytest.raises(nacos_core.SettingsError):
+        client.keys.set(NAME, *arguments)
+
+
+def test_terms_delay_the_change(client):
+    assert client.keys.set(NAME, "pool", 5).state == "unchanged"
+    checked = client.keys.remove(NAME, "name", dry_run=True)
+    assert (checked.state, checked.id, "-name: x" in checked.details.difference) == ("checked", "", True)
+    scheduled = client.keys.set(NAME, "pol", 6, at=LATER)
+    assert (scheduled.state, "resembles pool" in str(scheduled.warnings)) == ("scheduled", True)
+    client.changes.withdraw(scheduled)
+    running = client.keys.set(NAME, "pool", 7, steps=[25, 100])
+    assert (running.state, client.changes.get(running).change.state, read(client)) == ("running", "running", CONTENT)
+
+
+def test_template_stays_one(client):
+    client.values.set("host", "db1")
+    client.config.set(NAME, "pool: 5\nhost: ${{ host }}\n", values=True)
+    client.keys.set(NAME, "pool", 6)
+    assert (client.config.stored(NAME).values, client.config.get(NAME).text) == (True, "pool: 6\nhost: db1\n")
+
+
+@pytest.mark.anyio
+async def test_asynchronous_client_has_the_history(server):
+    async with nacos_core.open_client(server.url, request_timeout_seconds=PATIENCE_S) as client:
+        change = await client.keys.set(NAME, "pool", 6, message="more load")
+        newest = (await client.keys.history(NAME, "pool")).events[0]
+    assert (newest.change_id, newest.before.value, newest.message) == (change.id, "5", "more load")
