@@ -50,6 +50,7 @@ cluster set-aside nacos-data
 completion bash
 config list 'orders*' -n shop
 config get orders.yaml -n shop
+config key set orders.yaml db.pool 30
 config edit orders.yaml -n shop
 config set orders.yaml --file orders.yaml -m "larger pool"
 config compare --from staging --to prod
@@ -64,6 +65,15 @@ config history orders.yaml
 config rollback orders.yaml change-812
 config diff orders.yaml change-812
 config delivery orders.yaml
+config key list orders.yaml
+config key get orders.yaml db.pool
+config key remove orders.yaml db.legacy
+config key history orders.yaml db.pool
+config key set orders.yaml db.pool 30 --steps 25,100
+config key set orders.yaml db.host db2 db.port 3307 --remove db.url
+config key set orders.yaml db.password - --review "new password"
+config key set orders.yaml hosts '["a", "b"]' --as json
+config key get orders.yaml db.password --reveal
 config gray start orders.yaml --file orders.yaml --percent 10
 config gray list orders.yaml
 config gray promote orders.yaml

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
@@ -196,23 +197,39 @@ def roll_back(
     """
     if should_ask(out, yes):
         _confirm_rollback(out, client, data_id, group, event)
+    version = _find_version(client, data_id, group, event) if out.is_for_person or sys.stderr.isatty() else ""
     change = client.config.roll_back(data_id, event, group=group, values=not no_values, **terms)
+    if change.state != "unchanged" and not (change.state == "done" and out.is_for_person):
+        out.hint(f"this change publishes {data_id} {version}")
     md5 = settle(out, client, change)  # the first release removes a configuration on rollback to its first event
     piped = md5 or f"this server removed {data_id}: it did not exist before event {event}"
-    done = f"rolled back {data_id} of group {group}, md5 {md5}" if md5 else piped
-    unchanged = f"{data_id} of group {group} is unchanged: it has that version already"
+    done = f"rolled back: published {data_id} of group {group} {version}, md5 {md5}" if md5 else piped
+    unchanged = f"{data_id} of group {group} is unchanged: it is already {version}"
     report_write(out, change, {"md5": md5}, piped=piped, done=done, unchanged=unchanged)
 
 
-def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group: str, event: str) -> None:
+def _find_version(client: BlockingClient, data_id: str, group: str, event: str) -> str:
+    with suppress(nacos_core.ServerRefused):  # the user may only write, and the rollback reports any other cause
+        return _name_version(event, client.config.event(data_id, event, group=group).operation)
+    return _name_version(event, None)
+
+
+def _name_version(event: str, operation: str | None) -> str:
+    """Return which version the rollback of an event publishes. None stands for an operation that is unknown."""
     name = f"event {event}" if event.isdecimal() else event
+    if operation is None:
+        return f"as it was before {name}, or as that created it"
+    return f"as {name} created it" if operation == "I" else f"as it was before {name}"
+
+
+def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group: str, event: str) -> None:
     try:
         old, current = client.config.event(data_id, event, group=group), client.config.stored(data_id, group=group)
     except nacos_core.AccessDenied as error:  # the user may still have the permission to write
         out.note(f"cannot show the difference: {error}")
-        require_consent(out, f"Roll back {name} of {data_id}?")
+        require_consent(out, f"Publish {data_id} {_name_version(event, None)}?")
         return
-    version = f"as {name} created it" if old.operation == "I" else f"as it was before {name}"
+    version = _name_version(event, old.operation)
     content, type = (current.content, current.type) if current else ("", None)
     with beside_question(out) as screen:
         print_difference(screen, data_id, type, content, old.content or "", version)
@@ -237,6 +254,7 @@ def compare(out: Printer, client: BlockingClient, data_id: str, group: str, old:
         out.content({"diff": text}, text)
 
 
+main.add_from("nacos_core.tools.config.keys", key="main")
 main.add_from("nacos_core.tools.config.edit", edit="edit")
 main.add_from("nacos_core.tools.config.promotion", compare="compare", promote="promote")
 main.add_from("nacos_core.tools.config.delivery", delivery="show")

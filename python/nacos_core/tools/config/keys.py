@@ -1,0 +1,170 @@
+"""``nacos-core config key`` (docs/reference/keys.md)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+
+import nacos_core
+from nacos_core.client.administration.notes import count_of, format_time
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.tools.changes.following import report_change, settle
+from nacos_core.tools.config.content import data_id_argument
+from nacos_core.tools.config.key_input import read_values
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
+from nacos_core.tools.shared.remote import in_group, live_names
+from nacos_core.tools.shared.writing import force_option, in_steps
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+    from pathlib import Path
+
+    from nacos_core import BlockingClient
+    from nacos_core.client.administration.terms import Change, Terms
+    from nacos_core.results.keys import ConfigKey, KeyEvent, KeysChanged
+    from nacos_core.tools.shared.printer import Printer
+
+_SHOWN_CHARACTERS: Final = 200
+_NAMED_COUNT: Final = 5
+"""Keys that the sentence about a change names. Beyond that, it counts them."""
+
+
+def _list_names(client: BlockingClient, _typed: str) -> Iterator[str]:
+    given = click.get_current_context().params
+    found = client.keys.list(given["data_id"], group=given.get("group") or DEFAULT_GROUP)
+    return (each.key for each in found)
+
+
+_KEYS: Final = live_names(_list_names)
+
+
+def _complete_pair(context: click.Context, parameter: click.Parameter, typed: str) -> list[str]:
+    """Offer keys, but nothing in the place of a value."""
+    return [] if len(context.params.get("words") or ()) % 2 else _KEYS(context, parameter, typed)
+
+
+_key_argument: Final = argument("key", shell_complete=_KEYS, help="as `config key list` prints it")
+_reading: Final = combine(flag("--reveal", help="show secrets; the audit log records this"), in_group())
+_writing: Final = combine(
+    flag("--dry-run", help="change nothing: print the difference"), force_option, in_steps(), in_group()
+)
+main: Final = Group("key", "Read and change single keys of YAML, properties and JSON. All other bytes stay.")
+
+
+@main.command("list")
+@data_id_argument
+@_reading
+def list_keys(out: Printer, client: BlockingClient, data_id: str, group: str, reveal: bool) -> None:
+    """List the keys of a configuration, with their secrets masked."""
+    found = client.keys.list(data_id, group=group, reveal=reveal)
+    out.items(found, ("KEY", "TYPE", "VALUE"), lambda each: (each.key, each.type, _show(each)))
+
+
+@main.command("get")
+@data_id_argument
+@_key_argument
+@_reading
+def get(out: Printer, client: BlockingClient, data_id: str, key: str, group: str, reveal: bool) -> None:
+    """Print the value of a key. Without --reveal, only a terminal gets one with a mask."""
+    found = client.keys.get(data_id, key, group=group, reveal=reveal)
+    if found.is_hidden and not out.is_for_person:
+        raise nacos_core.ServerRefused("nothing was printed, because a script would take the mask for the value")
+    if "${{" in found.value and found.obstacle:
+        out.note(f"{key} is printed with its reference, but clients get it filled in")
+    elif found.value.startswith("*") and found.obstacle and not (found.is_hidden or reveal):
+        out.note(f"{key} is printed as its alias: --reveal prints its value")
+    out.content(found, found.value)
+
+
+@main.command("set", has_secrets=True)
+@data_id_argument
+@argument(
+    "words",
+    metavar="[KEY VALUE]...",
+    nargs=-1,
+    shell_complete=_complete_pair,
+    help="- reads a value from stdin, and a terminal then hides it. Put -- before a value such as -Xmx2g",
+)
+@option("--file", metavar="FILE", type=kinds.PATH, help="read the value of the last key from this file")
+@flag("--keep-line-break", help="keep the last line break of stdin or the file (default: remove one)")
+@option("--remove", metavar="KEY", multiple=True, shell_complete=_KEYS, help="also remove this key; may be repeated")
+@option(
+    "--as",
+    "spelling",
+    metavar="text|json",
+    type=click.Choice(["text", "json"]),
+    help="each value is a text, or is JSON, such as a list (default: a key keeps its type if the value fits it)",
+)
+@_writing
+def set_keys(
+    out: Printer,
+    client: BlockingClient,
+    data_id: str,
+    words: Sequence[str],
+    file: Path | None,
+    keep_line_break: bool,
+    terms: Terms,
+    **choice: Any,
+) -> None:
+    """Set or add keys, as one change."""
+    values = read_values(out, words, file, keeps_line_break=keep_line_break)
+    choice["spelling"] = choice["spelling"] or "auto"
+    change = client.keys.set(data_id, values, **choice, **terms)
+    _report(out, client, data_id, change, [*values, *choice["remove"]])
+
+
+@main.command("remove")
+@data_id_argument
+@argument("keys", metavar="KEY...", nargs=-1, required=True, shell_complete=_KEYS)
+@_writing
+def remove(
+    out: Printer, client: BlockingClient, data_id: str, keys: Sequence[str], terms: Terms, **choice: Any
+) -> None:
+    """Remove keys, as one change."""
+    _report(out, client, data_id, client.keys.remove(data_id, keys, **choice, **terms), keys)
+
+
+@main.command("history")
+@data_id_argument
+@_key_argument
+@_reading
+def history(out: Printer, client: BlockingClient, data_id: str, key: str, group: str, reveal: bool) -> None:
+    """List the changes of a key, newest first, and say how far back they reach."""
+
+    def row(each: KeyEvent) -> tuple[str, ...]:
+        message = " ".join(each.message.split())
+        return each.change_id, _show(each.before), _show(each.after), format_time(each.time), each.user, message
+
+    found = client.keys.history(data_id, key, group=group, reveal=reveal)
+    out.result(found)
+    if found.events:
+        out.table(("CHANGE", "BEFORE", "AFTER", "WHEN", "WHO", "WHY"), map(row, found.events))
+    else:
+        out.text(f"No change of {key} was found.")
+    out.text(f"This reaches back to {format_time(found.reach.since)}: {found.reach.reason}.")
+
+
+def _report(
+    out: Printer, client: BlockingClient, data_id: str, change: Change[KeysChanged], keys: Sequence[str]
+) -> None:
+    done = settle(out, client, change)
+    out.patch(done.difference.split("\n")[:-1])
+    changed = [each.key for each in done.changes] or keys
+    names = ", ".join(changed) if len(changed) <= _NAMED_COUNT else count_of(len(changed), "key")
+    texts = {
+        "unchanged": f"{data_id} is unchanged: it has these values already.",
+        "checked": "Nothing was changed.",
+        "done": f"Changed {names} of {data_id} in {client.namespace}.",
+    }
+    fields = {"changes": done.changes, "difference": done.difference, "warnings": change.warnings}
+    report_change(out, change, dict(fields), texts[change.state])
+
+
+def _show(key: ConfigKey | None) -> str:
+    """Return a value for a table. A list loses its indentation there."""
+    if key is None:
+        return "(missing)"
+    text = " ".join(map(str.lstrip, key.value.splitlines())) if key.type == "list" else key.value
+    return f"{text[:_SHOWN_CHARACTERS]}…" if len(text) > _SHOWN_CHARACTERS else text or "(empty)"
