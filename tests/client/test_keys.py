@@ -98,3 +98,21 @@ async def test_asynchronous_client_has_the_history(server):
         change = await client.keys.set(NAME, "pool", 6, message="more load")
         newest = (await client.keys.history(NAME, "pool")).events[0]
     assert (newest.change_id, newest.before.value, newest.message) == (change.id, "5", "more load")
+
+
+def test_protected_namespace_needs_a_review():
+    login = {"password": "a password of nine", "request_timeout_seconds": PATIENCE_S}
+    with (
+        stopped.server(auth=True, password=login["password"]) as server,
+        nacos_core.connect(server.url, username="nacos", **login) as client,
+    ):
+        client.config.publish(NAME, CONTENT)
+        client.namespaces.protect("public")
+        with pytest.raises(nacos_core.ServerRefused, match="review"):
+            client.keys.set(NAME, "pool", 6)
+        assert client.keys.set(NAME, "pool", 6, review="why", dry_run=True).state == "checked"
+        assert list(client.changes.list(open_only=True)) == []
+        opened = client.keys.set(NAME, "pool", 6, review="why")
+        assert (opened.state, client.changes.get(opened).change.message, read(client)) == ("open", "why", CONTENT)
+        assert client.keys.set(NAME, "name", "y", override="outage").state == "done"
+        assert client.keys.history(NAME, "name").events[0].message == "outage"

@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.results.aliases import Time
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
 Spelling: TypeAlias = Literal["auto", "kept", "text", "json"]
@@ -60,6 +61,8 @@ class KeyEvent(msgspec.Struct, rename="camel"):
     after: ConfigKey | None
     """None if it removed the key, or the whole configuration."""
 
+    changed_at = Time("time")
+
 
 class KeyReach(msgspec.Struct, rename="camel"):
     """How far back an answer about the past of keys reaches."""
@@ -70,6 +73,8 @@ class KeyReach(msgspec.Struct, rename="camel"):
     """No earlier change could add anything to the answer."""
     reason: str
     """Why it reaches no further, as a sentence for people."""
+
+    begins_at = Time("since")
 
 
 class KeyList(msgspec.Struct, rename="camel"):
