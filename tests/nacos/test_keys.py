@@ -71,6 +71,12 @@ def test_terms_that_nacos_lacks_change_nothing(client, terms):
     assert read(client) == CONTENT
 
 
+def test_mask_does_not_replace_a_secret(client):
+    with pytest.raises(nacos_core.ConfigRefused, match="the mask"):
+        client.keys.set(NAME, "db.password", "******")
+    assert read(client) == CONTENT
+
+
 def test_conflict_is_repeated_on_the_new_content(nacos, client, monkeypatch):
     with nacos.connect() as other:
         interfere(monkeypatch, lambda _: other.config.publish(NAME, f"{CONTENT}theirs: 1\n", type="yaml"))

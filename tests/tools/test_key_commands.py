@@ -33,6 +33,7 @@ def test_script_never_gets_a_mask_for_a_value(server):
     assert type_in("config key get a.yaml db.password")[:2] == (0, "******\n")
     assert run("get a.yaml db.password --reveal") == (0, "Xk29fjq81z", "")
     assert ("Xk29" in run("list a.yaml").out, "Xk29" in run("list a.yaml --reveal").out) == (False, True)
+    assert run("set a.yaml db.password '******'").code == 1
     assert run("get a.yaml db.pol")[:2] == run("remove a.yaml db.pol")[:2] == (1, "")
 
 
