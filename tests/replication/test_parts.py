@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
     "service": "persistent_instances service_metadata nearest_minimums",
-    "record": "applies applied_values undone_changes bulk_writes instance_records change_records change_counters",
+    "record": "applies applied_values undone_changes bulk_writes instance_records",
     "condition": "service_conditions",
     "folder": "folder_marks",
     "value": "values tried_secrets",

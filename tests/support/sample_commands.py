@@ -33,7 +33,6 @@ from nacos_core.features.naming.changes import CreateService, InstanceName, Sele
 from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.commands import FinishUpgrade
-from nacos_core.features.review.bases import Base
 from nacos_core.features.review.commands.authoring import (
     ReviseRequest,
     SaveRequest,
@@ -57,7 +56,7 @@ from nacos_core.features.review.commands.protections import (
     Unprotect,
     UnprotectAndAnnounce,
 )
-from nacos_core.features.review.state import BASES_VERSION, Keyed, Reviews
+from nacos_core.features.review.state import Keyed, Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
@@ -68,7 +67,6 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.keys import KeyEdit
 
 if TYPE_CHECKING:
@@ -282,13 +280,13 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
 
 
 def _keyed_request(state: StateMachine) -> Iterator[Command]:
-    state[VersionState].used = BASES_VERSION
-    first = publish("j")
+    reviews, first = state[Reviews], publish("j")
     yield first
-    saving = request(replace(first, content=b"a: 2"))
-    yield replace(saving, bases=(Base(first.key, md5(first.content)),), keyed=(Keyed(first.key, (KeyEdit("a", "2"),)),))
+    yield request(replace(first, content=b"a: 2"))
+    # The story has an earlier cluster version, whose requests forget their keys.
+    reviews.store(replace(reviews.get(reviews.last_id), keyed=(Keyed(first.key, (KeyEdit("a", "2"),)),)))
     yield replace(first, content=b"b: 1")
-    yield RebaseRequest(state[Reviews].last_id, 1, first.key, md5(b"b: 1"), True, b"a: 2\nb: 1")
+    yield RebaseRequest(reviews.last_id, 1, first.key, md5(b"b: 1"), True, b"a: 2\nb: 1")
 
 
 def _webhooks(state: StateMachine) -> Iterator[Command]:
