@@ -1,5 +1,7 @@
 """Asks the program ``formats/keys/key_process.py``, for the routes of keys and for the requests that change keys."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, TypeVar
 
 import msgspec
@@ -20,9 +22,19 @@ SMALL_BYTES_MAX: Final = 64 * 1024
 """Smaller questions have a process of their own, so that they never wait for a large one."""
 
 ASKING_COUNT: Final = trio.lowlevel.RunVar("asking_count", 0)
-"""Open questions of this event loop. A test that skips time waits for them, as it does for tasks."""
+"""The blocks of ``asking`` that this event loop is in."""
 
 Answer = TypeVar("Answer", bound=msgspec.Struct)
+
+
+@contextmanager
+def asking() -> Iterator[None]:
+    """Mark a wait for a helper process. A test that skips time waits for its end, as it does for running tasks."""
+    ASKING_COUNT.set(ASKING_COUNT.get() + 1)
+    try:
+        yield
+    finally:
+        ASKING_COUNT.set(ASKING_COUNT.get() - 1)
 
 
 class _Lane:
@@ -66,14 +78,12 @@ class KeyReader:
 
 
 async def _exchange(process: KeptProcess, request: bytes) -> bytes:
-    ASKING_COUNT.set(ASKING_COUNT.get() + 1)
     try:
-        return await process.ask(request)
+        with asking():
+            return await process.ask(request)
     except OSError as error:
         raise NotReady(f"the keys cannot be read: {error}") from None
     except ProcessEnded as ended:
         if limit := PLATFORM.explain_exit(ended.code, KEYS_CPU_SECONDS):
             raise ConfigRefused(f"the keys cannot be read: {limit}") from None
         raise NotReady(f"the process that reads keys ended with code {ended.code}: try again") from None
-    finally:
-        ASKING_COUNT.set(ASKING_COUNT.get() - 1)

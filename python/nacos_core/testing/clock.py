@@ -9,11 +9,13 @@ import msgspec
 import trio
 
 from nacos_core.node.runtime import Runtime
-from nacos_core.server.key_reader import ASKING_COUNT, KEYS_CPU_SECONDS
+from nacos_core.server.key_reader import ASKING_COUNT
 from nacos_core.system.clock import WallClock, monotonic_seconds, unfrozen_wall_clock
 
 _IDLE_SECONDS: Final = 1.0
 """Maximum wait for the effects of skipped time, if clients keep the server busy."""
+_ASKING_SECONDS: Final = 10.0
+"""Further wait for a process that reads keys. It may have to start first."""
 _OVERSHOOT_SECONDS: Final = 1e-7
 """Added to each skip, so that rounding cannot leave a timer waiting that is due exactly at its end."""
 
@@ -124,11 +126,13 @@ async def wait_until_idle() -> None:
     ``trio.testing.wait_all_tasks_blocked`` does the same, but ``trio.testing`` loads pytest.
     """
     steps, end_at = _Steps(), monotonic_seconds() + _IDLE_SECONDS
+    latest_at = end_at + _ASKING_SECONDS
     trio.lowlevel.add_instrument(steps)
     try:
-        while monotonic_seconds() < end_at + (KEYS_CPU_SECONDS if ASKING_COUNT.get() else 0):
+        while monotonic_seconds() < end_at:
             if ASKING_COUNT.get():  # a scheduled change of keys may wait for that process
                 await pause(0.001)
+                end_at = max(end_at, min(monotonic_seconds() + _IDLE_SECONDS, latest_at))
                 continue
             before = steps.count
             for _ in range(2):

@@ -1,7 +1,7 @@
 """Process that reads and edits keys for a node. The kernel limits its processor time and memory."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import lru_cache
 from typing import Final
 
@@ -14,15 +14,17 @@ from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
-from nacos_core.formats.masking.hiding import hide_pair, make_finder
+from nacos_core.formats.masking.hiding import hide_pair
+from nacos_core.formats.masking.secret_values import Secret
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
 from nacos_core.system.platforms import PLATFORM
 
-_KEPT_COUNT: Final = 4
+_KEPT_CHARACTERS_MAX: Final = 256 * 1024
 """Contents that stay read. The result of a change is often the base of the next."""
+_ENTRY_CHARACTERS: Final = 1024
+"""Stands for the memory of a kept content, however short it is."""
 _AnyQuestion = messages.ListKeys | messages.TraceKeys | messages.EditKeys | messages.RepeatEdits | messages.CompareKeys
 
-_find_secrets: Final = make_finder(_KEPT_COUNT)
 _kept: dict[tuple[StoredContent, str, frozenset[str]], KeyedContent] = {}
 
 
@@ -40,9 +42,14 @@ def _read(asked: Question, version: Stored) -> KeyedContent:
 def _keep(asked: Question, content: KeyedContent) -> KeyedContent:
     name = content.stored, content.format, asked.known
     _kept[name] = _kept.pop(name, content)
-    if len(_kept) > _KEPT_COUNT:
-        del _kept[next(iter(_kept))]
+    count = sum(map(_measure, _kept.values()))
+    while count > _KEPT_CHARACTERS_MAX:
+        count -= _measure(_kept.pop(next(iter(_kept))))
     return content
+
+
+def _measure(content: KeyedContent) -> int:
+    return _ENTRY_CHARACTERS + len(content.stored.content) + sum(map(len, content.known))
 
 
 def _list_keys(asked: messages.ListKeys) -> messages.Listed:
@@ -113,10 +120,19 @@ def _edit(asked: messages.EditKeys) -> EditedKeys:
     if unexpected:
         return EditedKeys("", unexpected=unexpected)
     _keep(asked, new)
-    texts = old.stored.content, new.stored.content
-    hidden = hide_pair(*texts, old.format, asked.data_id, known=asked.known, find=_find_secrets)
-    difference = unified(*hidden, f"{asked.data_id} before", f"{asked.data_id} after")
+    difference = _show_difference(asked.data_id, old, new)
     return EditedKeys(new.stored.content, [new.describe_change(old, each) for each in changed], difference, warnings)
+
+
+def _show_difference(data_id: str, old: KeyedContent, new: KeyedContent) -> str:
+    """Return the masked difference. The search for secrets is most of the work, so it is not repeated for this."""
+    found = {each.outline.text: each.secrets for each in (old, new)}
+
+    def find(text: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:
+        return found[text]
+
+    hidden = hide_pair(old.outline.text, new.outline.text, old.format, data_id, find=find)
+    return unified(*hidden, f"{data_id} before", f"{data_id} after")
 
 
 def _is_as_seen(content: KeyedContent, key: str, seen: ConfigKey | None) -> bool:

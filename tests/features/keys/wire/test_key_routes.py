@@ -9,15 +9,18 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.features.keys import past
+from nacos_core.formats.keys.reading import CHARACTERS_MAX
+from nacos_core.server import key_reader
 from nacos_core.server.key_reader import KeyReader
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.keys import change, list_keys, read_history
 from support.node_thread import NodeThread
-from support.reviews import CONFIG, Team
+from support.reviews import CONFIG, Team, User
 from support.values import done, publish_template, refusal, served, set_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from pathlib import Path
 
 CONTENT = "# orders\ndb:\n  pool: 10  # per instance\n  password: horse-battery-7\nname: 'shop'\n"
 _numbers = count()
@@ -183,3 +186,44 @@ def test_history_states_an_unreadable_version_and_its_limit(
     assert list(done(list_keys(team.ann, changes="true", **own))["lastChanges"]) == ["db.pool"]
     monkeypatch.setattr(past, "EVENTS_COUNT_MAX", 1)
     assert "at most 1 events" in done(read_history(team.ann, "db.pool", **own))["reach"]["reason"]
+
+
+def test_history_states_that_earlier_events_are_gone(team: Team, server: NodeThread, own: dict[str, Any]) -> None:
+    done(change(team.ann, {"db.pool": "20"}, **own))
+    done(change(team.bob, {"db.pool": "30"}, **own))
+
+    async def forget_creation() -> None:
+        (first,) = server.node.hub.configs.history("public", "G", own["dataId"], 2, 1)[1]
+        server.node.hub.configs.trim_history(2**62, 0, first.id - 1, 1)
+
+    server.run(forget_creation())
+    history = done(read_history(team.ann, "db.pool", **own))
+    assert [each["user"] for each in history["events"]] == ["bob", "ann"]
+    assert (history["reach"]["isComplete"], "no longer has" in history["reach"]["reason"]) == (False, True)
+
+
+def test_last_change_is_not_guessed_across_a_gap(team: Team, server: NodeThread, own: dict[str, Any]) -> None:
+    done(change(team.bob, {"db.pool": "20"}, **own))
+    done(change(team.ann, {"name": "x"}, **own))
+
+    async def forget_middle() -> None:
+        (middle,) = server.node.hub.configs.history("public", "G", own["dataId"], 1, 1)[1]
+        server.node.hub.configs.trim_history(2**62, 0, middle.id - 1, 1)
+
+    server.run(forget_middle())
+    listed = done(list_keys(team.ann, changes="true", **own))
+    assert (list(listed["lastChanges"]), listed["reach"]["isComplete"]) == (["name"], False)
+
+
+def test_work_beyond_the_limits_is_refused_and_the_next_request_is_served(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(key_reader, "KEYS_CPU_SECONDS", 0.3)
+    with NodeThread(tmp_path) as node:
+        user = User(node.port, "")
+        done(user.publish("a: 1\n" + "#" * CHARACTERS_MAX))
+        assert "characters" in refusal(list_keys(user))
+        done(user.publish("".join(f"key{number}: 1\n" for number in range(2000))))
+        assert "processor time" in refusal(change(user, {f"new{number}": "1" for number in range(100)}))
+        done(user.publish("a=1", type="properties"))
+        done(change(user, {"a": "2"}))

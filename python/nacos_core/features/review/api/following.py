@@ -23,7 +23,7 @@ from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Behind, Keyed, Request, Reviews
 from nacos_core.formats.keys.messages import CompareKeys, Differing, EditedKeys, RepeatEdits
 from nacos_core.replication.commands import md5
-from nacos_core.server.key_reader import KeyReader
+from nacos_core.server.key_reader import KeyReader, asking
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
@@ -72,7 +72,8 @@ class KeyFollower:
             request = self._reviews.get(id) or request
             is_due = request.at_ms <= self._context.log_clock()
             for behind in self._reviews.list_behind(request, is_due=is_due):
-                await self._rebase(request, behind, is_due=is_due)
+                with asking():  # the validation of the new content has a process too
+                    await self._rebase(request, behind, is_due=is_due)
 
     async def follow_write(self, draft: "Draft") -> list[str]:
         """Follow a write before its receipt names the changes that it has outdated. See ``Step.warn``."""
