@@ -63,7 +63,7 @@ def test_keys_are_published_as_one_change(node: NodeProcess, open_view: OpenView
     assert published(node, namespace, "a.yaml")["content"] == wanted
     assert find_traces("hunter") == []
     button(page, "History of db.pool").click()
-    expect(dialog.locator("pre")).to_have_text(["-5+30", "+5"])
+    expect(dialog.locator("pre")).to_have_text(["Before: 5After: 30", "After: 5"])
     assert accessibility_errors(page) == []
 
 

@@ -7,6 +7,9 @@ import { fullTime, Time } from "../../components/time";
 import { type Drafts, type Edit, findObstacle, fitsLine, type KeyList, type Row } from "./drafts";
 import { t } from "./texts";
 
+/** More does not fit into a cell. The dialog has the whole value. */
+const SHOWN_CHARACTERS_MAX = 300;
+
 interface Editing {
   drafts: Drafts;
   mayEdit: boolean;
@@ -30,7 +33,7 @@ export function columnsOf(editing: Editing): Column<Row>[] {
       isSortable: true,
       isOptional: true,
     },
-    { name: "actions", title: t("actions"), width: "108px", cell: (row) => <Actions row={row} {...editing} /> },
+    { name: "actions", title: t("actions"), width: "108px", isRight: true, cell: (row) => <Actions row={row} {...editing} /> },
   ];
 }
 
@@ -56,7 +59,7 @@ function Value({ row, drafts, mayEdit, onEdit, onOpen }: CellProps) {
     return (
       <button type="button" class="key-value" data-row-focus title={obstacle || undefined} onClick={() => onOpen(row)}>
         {obstacle && <span class="tag">{t("onlyInText")}</span>}
-        <code class={draft?.value === null ? "removed" : undefined}>{text || t("empty")}</code>
+        <code class={draft?.value === null ? "removed" : undefined}>{text.slice(0, SHOWN_CHARACTERS_MAX).replace(/\r?\n/g, "↵") || t("empty")}</code>
       </button>
     );
   }

@@ -37,8 +37,8 @@ function Event({ event: { changeId, time, user, message, before, after } }: { ev
         <span>{[fullTime(time), user, message].filter(Boolean).join(" · ")}</span>
       </header>
       <pre>
-        {before && <span class="removed">-{before.value}</span>}
-        {after && <span class="added">+{after.value}</span>}
+        {before && <span class="removed">{t("before", { value: before.value })}</span>}
+        {after && <span class="added">{t("after", { value: after.value })}</span>}
       </pre>
     </div>
   );

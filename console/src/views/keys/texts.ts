@@ -3,11 +3,13 @@ import { textsOf } from "../../texts";
 export const t = textsOf({
   actions: ["Actions", "操作"],
   add: ["Add key", "添加配置项"],
+  after: ["After: {value}", "变更后：{value}"],
   auto: ["Automatic", "自动"],
   autoHelp: [
     "A key keeps its type if the value fits it. A new one is a number or a boolean if it looks like one.",
     "若值符合原有类型，则类型不变。新配置项的值若形如数字或布尔值，则按该类型写入。",
   ],
+  before: ["Before: {value}", "变更前：{value}"],
   difference: ["Difference", "差异"],
   discard: ["Discard the edit of {key}", "放弃对 {key} 的修改"],
   discardAction: ["Discard", "放弃"],
