@@ -38,8 +38,11 @@ export function defineView(view: View): View {
   return view;
 }
 
-/** The first page. The menu has it above all groups. */
+/** The first page. */
 export const START = "overview";
+
+/** The views of daily work. The menu has them first, and folds the groups with all others. */
+export const DAILY = [START, "configs", "values", "changes", "services", "cluster"];
 
 export const SECTIONS = {
   configs: ["Configuration", "配置管理"],

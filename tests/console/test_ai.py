@@ -118,5 +118,6 @@ def without_registry(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeP
 
 def test_menu_has_no_registry_if_it_is_off(open_view: OpenView, without_registry: NodeProcess) -> None:
     page = open_view("ai", without_registry)
+    page.get_by_role("button", name="Other pages").click()
     expect(page.get_by_role("link", name="Locks")).to_be_visible()
     expect(page.get_by_text("AI registry")).to_have_count(0)

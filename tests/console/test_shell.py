@@ -148,6 +148,25 @@ def test_menu_opens_on_small_screens(open_view: OpenView) -> None:
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
 
 
+def test_menu_folds_all_but_daily_work(open_view: OpenView) -> None:
+    page = open_view("configs")
+    links = page.get_by_role("navigation", name="Views").get_by_role("link")
+    expect(links).to_have_text(["Overview", "Configurations", "Values", "Changes", "Services", "Cluster"])
+    fold = page.get_by_role("button", name="Other pages")
+    fold.press("Enter")
+    page.keyboard.press("Tab")
+    expect(links.nth(6)).to_be_focused()
+    assert accessibility_errors(page) == []
+    links.get_by_text("Quotas").press("Enter")
+    page.reload()
+    expect(links.get_by_text("Quotas")).to_have_attribute("aria-current", "page")
+    links.get_by_text("Services").click()
+    fold.click()
+    expect(links).to_have_count(6)
+    page.go_back()
+    expect(fold).to_have_attribute("aria-expanded", "true")
+
+
 def test_contents_are_never_markup(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("markup")
     markup = "<img src=x onerror=document.title=1>"

@@ -197,6 +197,7 @@ def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: 
     expect(page.get_by_text("a.yaml is restored")).to_be_visible()
     assert served(user, dev) == "host: dev-db\nport: 1\n"
 
+    page.get_by_role("button", name="Other pages").click()
     page.get_by_role("link", name="Replace").click()
     preview(page, "port: 1", "port: 2")
     confirm(page, "Publish changes")

@@ -1,7 +1,7 @@
 /** The frame of all views: menu, header, and the current view. */
 
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { ALL_NAMESPACES, address, href, namespace, queryValue, redirect, setQuery } from "../address";
+import { ALL_NAMESPACES, address, href, namespace, redirect, setQuery } from "../address";
 import { VIEWS } from "../all_views";
 import { Empty, Loading } from "../components/data";
 import { Overlays, toast } from "../components/dialog";
@@ -11,9 +11,10 @@ import { Lazy } from "../components/lazy";
 import { isHelpOpen, ShortcutHelp, useShortcut } from "../components/shortcuts";
 import { isExpired, isLoggedIn, logOut, session } from "../session";
 import { language, setLanguage, translate } from "../texts";
-import { isAllowed, SECTIONS, type Section, START, type View } from "../views";
+import { isAllowed, START, type View } from "../views";
 import { Brand } from "./brand";
 import { Login } from "./login";
+import { Menu } from "./menu";
 import { NamespaceChooser } from "./namespaces";
 import { Permitted } from "./permitted";
 import { t } from "./texts";
@@ -110,35 +111,6 @@ function Shell() {
 function findPath(allowed: readonly View[]): string | undefined {
   const { path, query } = address.value;
   return path || (query.toString() ? allowed.find((each) => each.section)?.path : START);
-}
-
-function Menu({ views, current }: { views: readonly View[]; current: string | undefined }) {
-  const link = (view: View) => (
-    <a key={view.path} href={menuHref(view)} aria-current={view.path === current ? "page" : undefined}>
-      {view.icon && <Icon name={view.icon} />}
-      {translate(view.title)}
-    </a>
-  );
-  return (
-    <nav aria-label={t("navigation")}>
-      {views.filter((each) => each.path === START).map(link)}
-      {(Object.keys(SECTIONS) as Section[]).map((section) => {
-        const items = views.filter((each) => each.section === section);
-        if (!items.length) return null;
-        return (
-          <section key={section}>
-            <h2>{translate(SECTIONS[section])}</h2>
-            {items.map(link)}
-          </section>
-        );
-      })}
-    </nav>
-  );
-}
-
-function menuHref(view: View): string {
-  const isAll = queryValue("namespace") === ALL_NAMESPACES;
-  return href(view.path, isAll && view.namespaces === "one" ? { namespace: undefined } : {});
 }
 
 function NoView({ isRefused }: { isRefused: boolean }) {
