@@ -1,4 +1,4 @@
-/** The page of one service: its instances, timeline, map, clusters and subscribers. It stays current. */
+/** The page of one service: its instances, timeline, configurations, map, clusters and subscribers. It stays current. */
 
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
@@ -14,6 +14,7 @@ import { may } from "../../session";
 import { Timeline } from "../timeline/timeline";
 import { ClusterTable } from "./clusters";
 import { ATTENTION, ConditionTag } from "./condition";
+import { ConfigTable } from "./configs";
 import { ServiceForm, type ServiceDetail } from "./form";
 import { countServing, ServingTag } from "./health";
 import { InstanceTable } from "./instances";
@@ -114,6 +115,7 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
   const tabs = [
     ...(service ? [{ name: "instances", text: t("instances"), count: instances.length }] : []),
     { name: "timeline", text: t("timeline") },
+    { name: "configs", text: t("configs") },
     { name: "map", text: t("map") },
     ...(service ? [{ name: "clusters", text: t("clusters"), count: Object.keys(service.clusterMap).length }] : []),
     { name: "subscribers", text: t("subscribers") },
@@ -161,6 +163,7 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
       <Tabs label={t("parts")} tabs={tabs} />
       {tab === "instances" && <InstanceTable serviceKey={serviceKey} instances={instances} reload={reload} />}
       {tab === "timeline" && <Timeline serviceKey={serviceKey} instances={instances} />}
+      {tab === "configs" && <ConfigTable serviceKey={serviceKey} />}
       {tab === "map" && <Lazy load={loadMap} props={{ serviceKey }} />}
       {tab === "clusters" && service && <ClusterTable service={service} serviceKey={serviceKey} instances={instances} reload={reload} />}
       {tab === "subscribers" && <SubscriberTable serviceKey={serviceKey} />}
