@@ -109,3 +109,19 @@ def test_chosen_keys_are_copied(node: NodeProcess, open_view: OpenView) -> None:
     page.get_by_role("button", name="Copy", exact=True).click()
     expect(page.get_by_label("db.pool")).to_have_count(0)
     assert published(node, there, "a.yaml")["content"] == before + "  pool: 5\n"
+
+
+def test_comparison_names_its_direction_and_swaps(node: NodeProcess, open_view: OpenView) -> None:
+    here, there = create_namespace(node, "here"), create_namespace(node, "there")
+    publish(node, here, "a.yaml", f"hosts: {'host, ' * 100}ours\n")
+    publish(node, there, "a.yaml", f"hosts: {'host, ' * 100}theirs\npool: 5\n")
+    page = open_view(f"compare?namespace={here}&with={there}")
+    page.get_by_role("link", name="a.yaml").click()
+    dialog = page.get_by_role("dialog")
+    expect(dialog).to_contain_text(f"Copies go from {here} to {there}.")
+    expect(dialog.locator("td code")).to_contain_text(["theirs", "ours"])
+    expect(dialog.get_by_role("row").filter(has_text="pool")).to_contain_text("press Swap")
+    dialog.get_by_role("link", name="Swap").press("Enter")
+    expect(dialog).to_contain_text(f"Copies go from {there} to {here}.")
+    expect(dialog.get_by_role("checkbox", name="pool")).to_be_enabled()
+    assert accessibility_errors(page) == []

@@ -46,6 +46,7 @@ export default function Compare() {
             {t("swap")}
           </a>
         )}
+        {there && <span class="muted">{t("direction", { here, there })}</span>}
       </header>
       {!there ? (
         <Empty title={t("chooseText")} />
@@ -167,6 +168,13 @@ function PairDialog({ here, there, pair, onCopied }: Sides & { pair: Pair; onCop
   );
   return (
     <Dialog title={pair.dataId} isWide onClose={() => setQuery({ open: undefined })}>
+      <p class="direction">
+        <strong>{t("direction", { here, there })}</strong>
+        <a class="button" href={href("compare", { namespace: there, with: here, open: keyOfPair(pair) })}>
+          <Icon name="refresh" />
+          {t("swap")}
+        </a>
+      </p>
       {pair.state === "different" && <Keys of={{ source: here, target: there, ...key }} onCopied={onCopied} />}
       <Show of={both}>
         {([own, other]) => <Comparison labels={[there, here]} before={other ?? null} after={own ?? null} />}

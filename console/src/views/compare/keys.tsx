@@ -52,8 +52,8 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
         <thead>
           <tr>
             <th>{t("key")}</th>
-            <th>{of.target}</th>
-            <th>{of.source}</th>
+            <th>{t("target", { name: of.target })}</th>
+            <th>{t("source", { name: of.source })}</th>
           </tr>
         </thead>
         <tbody>
@@ -67,6 +67,7 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
                   onChange={(isChecked) => setChosen(isChecked ? [...chosen, key] : chosen.filter((each) => each !== key))}
                 />
                 {obstacle && <p class="muted">{obstacle}</p>}
+                {source === null && !obstacle && <p class="muted">{t("swapToCopy", { name: of.source })}</p>}
               </td>
               <Value text={target} />
               <Value text={source} />

@@ -90,6 +90,7 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
               {t("conflict")}
             </p>
           )}
+          <p>{t(change.operation === "D" ? "publishesRemoved" : "publishesAfter", { time: fullTime(change.time) })}</p>
           <GrayNotice of={shown.releases} />
           <SyntaxNotice error={syntaxError} />
           {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}

@@ -22,6 +22,11 @@ export const t = textsOf({
   older: ["Older", "较旧"],
   olderMissing: ["Older changes of values are only in Changes.", "更早的变量变更请在“变更记录”中查看。"],
   publishedNow: ["Published now", "当前已发布"],
+  publishesAfter: [
+    "This publishes the version after the change of {time}, not the one before it.",
+    "将发布 {time} 那次变更之后的版本，而不是变更之前的版本。",
+  ],
+  publishesRemoved: ["This publishes the version that was deleted on {time}.", "将发布于 {time} 被删除的版本。"],
   removed: ["Deleted", "已删除"],
   restore: ["Restore this version", "恢复此版本"],
   restored: ["{name} is restored", "{name} 已恢复"],
