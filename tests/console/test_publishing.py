@@ -87,6 +87,11 @@ def test_publication_is_scheduled_without_a_second_person(
     assert admin.content(namespaceId=namespace) == "port: 1\n"
     page.goto(f"http://{guarded.address}/nacos/ui/{editor}")
     expect(page.locator(".trouble")).to_contain_text(re.compile(r"change-\d+.*at night.*Scheduled"))
+    page.get_by_role("navigation").get_by_role("link", name="Configurations").click()
+    for state, switch in (("Scheduled", "切换到中文"), ("已排期", "Switch to English")):
+        cell = page.get_by_role("cell").filter(has_text=state)
+        assert cell.evaluate("cell => cell.scrollWidth <= cell.clientWidth"), "the due time is cut off"
+        page.get_by_role("button", name=switch).click()
 
 
 def test_reviewed_rollout_starts_on_approval(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
@@ -199,6 +204,7 @@ def test_plain_version_replaces_a_template_only_if_confirmed(node: NodeProcess, 
     page = open_view(f"versions?namespace={namespace}&group=G&name=a.yaml")
     page.get_by_role("link", name="ann").click()
     page.get_by_role("button", name="Restore this version").click()
+    expect(page.get_by_role("dialog")).to_contain_text("This publishes the version after the change of")
     expect(page.locator("dialog").get_by_role("alert")).to_contain_text("A retired password in it would come back")
     expect(page.get_by_role("button", name="Publish")).to_be_disabled()
     page.get_by_label("Restore it as a plain content").check()

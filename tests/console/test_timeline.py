@@ -20,7 +20,7 @@ from support.reviews import User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
+    from playwright.sync_api import Locator, Page, Route
 
     from console.conftest import OpenView
     from support.node_process import NodeProcess
@@ -60,6 +60,59 @@ def test_failures_are_shown_after_the_value_that_changed(node: NodeProcess, open
         assert accessibility_errors(page) == []
         finding.get_by_role("link").click()
         expect(page).to_have_url(re.compile(f"id={cause}$"))
+
+
+def test_change_that_ended_instances_is_not_green(node: NodeProcess, open_view: OpenView) -> None:
+    with Applications(node) as shop:
+        for name in ("orders.yaml", "calm.yaml"):
+            publish(node, shop.namespace, name)
+        lost, *_ = [shop.start("orders", f"10.79.0.{number}", listens=["orders.yaml"]) for number in range(1, 5)]
+        page = open_view("configs")
+        page.route(re.compile("/console/change(/list)?[?]"), count_one_survivor)
+        shop.callback(page.unroute_all, behavior="ignoreErrors")
+        lost.close()
+        page.goto(f"http://{node.address}/nacos/ui/changes?namespace={shop.namespace}")
+        fatal, calm = (page.get_by_role("listitem").filter(has_text=name) for name in ("orders.yaml", "calm.yaml"))
+        expect(fatal).to_contain_text(re.compile("orders: 1 instance failed .* after orders.yaml changed.*1 applied"))
+        expect(calm.locator(".tag.good")).to_have_text("1 applied it")
+        expect(fatal.locator(".tag.good")).to_have_count(0)
+        assert accessibility_errors(page) == []
+        with page.route(re.compile("ns/departures"), fail_as_a_proxy):
+            page.reload()
+            expect(calm).to_contain_text("1 applied it")
+            expect(calm.locator(".tag.good")).to_have_count(0)
+        fatal.get_by_role("link").click()
+        expect(page.locator(".finding")).to_contain_text("1 instance failed")
+        expect(page.get_by_text("1 applied it")).to_have_class("tag")
+        assert accessibility_errors(page) == []
+        page.get_by_role("link", name="Timeline of orders").click()
+        expect(page.locator(".of-instance").first).to_have_text("10.79.0.1:80")
+
+
+def count_one_survivor(route: Route) -> None:
+    answer = route.fetch().json()
+    for change in answer["data"]["changes"] if "changes" in answer["data"] else [answer["data"]["change"]]:
+        change["clients"] = {"count": 1, "appliedCount": 1}
+    route.fulfill(json=answer)
+
+
+def test_service_links_its_configurations(node: NodeProcess, open_view: OpenView) -> None:
+    with Applications(node) as shop:
+        publish(node, shop.namespace, "orders.yaml")
+        shop.start("orders", "10.78.0.1", listens=["orders.yaml"])
+        shop.start("mail", "10.78.0.2", listens=["mail.yaml"])
+        page = open_view(shop.page_of("orders", "instances"))
+        page.get_by_role("button", name="Configurations").press("Enter")
+        links = page.get_by_role("table").get_by_role("link")
+        expect(links).to_have_text(["orders.yaml"])
+        assert accessibility_errors(page) == []
+        links.press("Enter")
+        expect(page.get_by_label("Content")).to_contain_text("port: 1")
+        answer = {"code": 0, "data": {"configs": [], "totalCount": 0, "missingMembers": ["b:8848"]}}
+        with page.route(re.compile("service/configs"), lambda route: route.fulfill(json=answer)):
+            page.go_back()
+            page.get_by_role("button", name="切换到中文").click()
+            expect(page.get_by_text("b:8848 未上报")).to_be_visible()
 
 
 def test_failure_during_a_rollout_counts_from_its_start(node: NodeProcess, open_view: OpenView) -> None:

@@ -38,6 +38,13 @@ export function fullTime(ms: number): string {
   return new Date(ms).toLocaleString(language.value, { dateStyle: "medium", timeStyle: "medium" });
 }
 
+/** Return date and time for narrow places: without seconds, and without the year if it is this one. */
+export function shortTime(ms: number): string {
+  const date = new Date(ms);
+  const year = date.getFullYear() === new Date().getFullYear() ? undefined : "numeric";
+  return date.toLocaleString(language.value, { year, month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+}
+
 /** A relative time that stays current; the full one is its tooltip. */
 export function Time({ ms }: { ms: number }) {
   return (

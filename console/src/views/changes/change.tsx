@@ -11,8 +11,10 @@ import { WithCode } from "../../components/with_code";
 import { session } from "../../session";
 import { RequestDifferences } from "../review/request";
 import { Card } from "../rollouts/card";
+import { FindingNotice } from "../timeline/findings";
 import { CHANGE, type Change, countsOf, type Details, findUnapplied, kindOf, namesOf } from "./changes";
 import { Items } from "./items";
+import { useLosses } from "./losses";
 import { Releases } from "./releases";
 import { Clients, Override, State } from "./tags";
 import { t } from "./texts";
@@ -42,6 +44,7 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
   // The session has the rights in a namespace that nobody has created only while the address names it.
   const unknown = change.namespaces.find((id) => !session.value?.namespaces.some((each) => each.namespace === id));
   useEffect(() => void (unknown && setQuery({ namespace: unknown })), []);
+  const losses = useLosses([change])(change);
   const isInEffect = change.state === "done" && !change.undoneBy;
   // The history has the differences of configurations. Only a request has those of its values and resources.
   const requestId = change.items.some((each) => each.type !== "config") ? change.requestId : null;
@@ -56,16 +59,19 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
         <span class="space" />
         {isInEffect && !obstacle && <TakeBack change={change} reload={reload} />}
       </header>
+      {losses.found.map((each, index) => (
+        <FindingNotice key={index} finding={each} service={each.service} />
+      ))}
       {isInEffect && obstacle && <Obstacle obstacle={obstacle} />}
       {(isInEffect || change.isOpen) && <Releases key={change.state} change={change} />}
-      <Facts change={change} />
+      <Facts change={change} hasNoLoss={losses.hasNoLoss} />
       {change.rolloutId && <Rollout change={change} />}
       {requestId ? <RequestDifferences id={requestId} /> : <Items change={change} />}
     </>
   );
 }
 
-function Facts({ change }: { change: Change }) {
+function Facts({ change, hasNoLoss }: { change: Change; hasNoLoss: boolean }) {
   const { items, clients, requestId, rolloutId, undoesId, undoneById } = change;
   const [first] = items;
   const delivery =
@@ -89,7 +95,7 @@ function Facts({ change }: { change: Change }) {
       t("clients"),
       clients && (
         <span class="change-tags">
-          <Clients clients={clients} />
+          <Clients clients={clients} hasNoLoss={hasNoLoss} />
           <a href={delivery}>{t("showClients")}</a>
         </span>
       ),

@@ -2,11 +2,15 @@
 
 import { Time } from "../../components/time";
 import { namespaceName } from "../../session";
+import { describeFinding } from "../timeline/findings";
+import { isFailure } from "../timeline/words";
 import { type Change, countsOf, hrefOf, kindOf, namesOf } from "./changes";
+import { type Losses, useLosses } from "./losses";
 import { Clients, Override, State } from "./tags";
 import "./changes.css";
 
 export function ChangeRows({ changes }: { changes: readonly Change[] }) {
+  const findLosses = useLosses(changes);
   return (
     <ol class="change-rows">
       {changes.map((each) => (
@@ -21,10 +25,23 @@ export function ChangeRows({ changes }: { changes: readonly Change[] }) {
           <span class="muted where">
             {[each.changeId, each.namespaces.map(namespaceName).join(", "), kindOf(each), countsOf(each)].filter(Boolean).join(" · ")}
           </span>
-          <span class="reach">{each.clients && <Clients clients={each.clients} />}</span>
+          <Reach change={each} losses={findLosses(each)} />
           <span class="muted who">{each.user}</span>
         </li>
       ))}
     </ol>
+  );
+}
+
+function Reach({ change: { clients }, losses: { found, hasNoLoss } }: { change: Change; losses: Losses }) {
+  return (
+    <span class="change-tags reach">
+      {found.map((each, index) => (
+        <span key={index} class={each.losses.some(isFailure) ? "tag bad loss" : "tag warn loss"}>
+          {each.service.serviceName}: {describeFinding(each)}
+        </span>
+      ))}
+      {clients && <Clients clients={clients} hasNoLoss={hasNoLoss} />}
+    </span>
   );
 }

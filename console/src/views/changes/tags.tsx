@@ -1,6 +1,6 @@
 /** The state of a change, and the clients that have it. */
 
-import { fullTime } from "../../components/time";
+import { fullTime, shortTime } from "../../components/time";
 import type { Change } from "./changes";
 import { t } from "./texts";
 
@@ -23,10 +23,10 @@ export function State({ change: { state, percent, undoneBy, dueTime, isStale } }
   if (state === "done") return null;
   const [text, tone] = STATES[state];
   return (
-    <span class={`tag ${isStale ? "bad" : tone}`}>
+    <span class={`tag ${isStale ? "bad" : tone}`} title={dueTime ? fullTime(dueTime) : undefined}>
       {t(text)}
       {Boolean(percent) && ` · ${percent} %`}
-      {dueTime ? ` · ${fullTime(dueTime)}` : null}
+      {dueTime ? ` · ${shortTime(dueTime)}` : null}
       {isStale && ` · ${t("outdated")}`}
     </span>
   );
@@ -37,10 +37,10 @@ export function Override({ change }: { change: Change }) {
   return change.isOverride ? <span class="tag bad">{t("override")}</span> : null;
 }
 
-/** It is green only if every client has reported that it uses the change. */
-export function Clients({ clients }: { clients: NonNullable<Change["clients"]> }) {
+/** It is green only if every client has reported that it uses the change, and no instance was lost after it. */
+export function Clients({ clients, hasNoLoss }: { clients: NonNullable<Change["clients"]>; hasNoLoss: boolean }) {
   const { count, behindCount, appliedCount, rejectedCount, grayCount, silentMemberCount } = clients;
-  const isVerified = appliedCount >= count && !behindCount && !rejectedCount && !grayCount && !silentMemberCount;
+  const isVerified = hasNoLoss && appliedCount >= count && !behindCount && !rejectedCount && !grayCount && !silentMemberCount;
   return (
     <span class="change-tags">
       <span class="muted">{count ? t("clientsCount", { count }) : t("noListeners")}</span>

@@ -128,6 +128,8 @@ function columnsOf(hasNamespace: boolean, troubles: Troubles | undefined): Colum
   const hasTrouble = troubles !== undefined && troubles.counts.size + troubles.changes.size > 0;
   // The state shows the gray release of a rollout.
   const countRollouts = (row: Config) => troubles?.changes.get(keyText(row))?.filter((each) => each.rolloutId).length ?? 0;
+  const hasDueTime = [...(troubles?.changes.values() ?? [])].flat().some((each) => each.dueTime);
+  const stateWidth = hasDueTime ? "minmax(min(250px, 45vw), 3fr)" : "minmax(124px, 3fr)";
   const state = (row: Config) => troubles && <TroubleTags name={row} of={troubles} />;
   return [
     {
@@ -148,7 +150,7 @@ function columnsOf(hasNamespace: boolean, troubles: Troubles | undefined): Colum
       ),
       isSortable: true,
     },
-    ...(hasTrouble ? [{ name: "state", title: t("state"), width: "minmax(124px, 3fr)", cell: state }] : []),
+    ...(hasTrouble ? [{ name: "state", title: t("state"), width: stateWidth, cell: state }] : []),
     {
       name: "description",
       title: t("description"),

@@ -18,7 +18,7 @@ export interface TimedChange extends Period {
   names: string[];
 }
 
-async function loadTimed(configs: readonly ConfigKey[], since: number, signal: AbortSignal) {
+export async function loadTimed(configs: readonly ConfigKey[], since: number, signal: AbortSignal) {
   const pages = await Promise.all(configs.map((key) => loadChanges({ ...key, since }, 1, signal)));
   const found = new Map<string, TimedChange>();
   configs.forEach(({ dataId }, index) => {

@@ -1,13 +1,15 @@
 /** Instances that were lost soon after a change. It shows the order in time, and claims no cause. */
 
-import { setQuery } from "../../address";
+import { href, setQuery } from "../../address";
 import { formatDuration } from "../../components/time";
 import { hrefOf } from "../changes/changes";
 import { State } from "../changes/tags";
+import type { ServiceKey } from "../services/types";
 import type { TimedChange } from "./config_changes";
 import type { Lane } from "./lanes";
 import { t } from "./texts";
 import { describeReason, formatMoment, type InstanceEvent, isFailure } from "./words";
+import "./timeline.css";
 
 export const SOON_MS = 300_000;
 /** Spring Cloud deregisters and registers an instance whenever its configuration is refreshed. */
@@ -73,33 +75,44 @@ export function formatDelay({ after }: Finding, timeMs: number): string {
   return seconds ? t("seconds", { count: seconds }) : t("underSecond");
 }
 
-export function FindingNotice({ finding }: { finding: Finding }) {
+export function describeFinding(finding: Finding): string {
   const { after, losses, firstMs, lastMs } = finding;
-  const { change } = after;
   const [first, last] = [formatDelay(finding, firstMs), formatDelay(finding, lastMs)];
-  const hasFailed = losses.some(isFailure);
   const values = {
     count: losses.length,
     delay: first === last ? first : t("between", { first, last }),
     event: t(after.untilMs > after.fromMs ? "rolloutBegan" : "changed", { name: nameConfigs(after) }),
   };
-  const zoom = () => {
-    const marginMs = Math.max(ZOOM_MARGIN_MS, Math.round((lastMs - after.fromMs) / 2));
-    setQuery({ period: `${after.fromMs - marginMs}-${lastMs + marginMs}` });
-  };
+  return t(losses.every(isFailure) ? "failedAfter" : "leftAfter", values);
+}
+
+/** Outside the timeline, it names `service` and links to it. */
+export function FindingNotice({ finding, service }: { finding: Finding; service?: ServiceKey }) {
+  const { after, losses, lastMs } = finding;
+  const { change } = after;
+  const marginMs = Math.max(ZOOM_MARGIN_MS, Math.round((lastMs - after.fromMs) / 2));
+  const period = `${after.fromMs - marginMs}-${lastMs + marginMs}`;
   return (
-    <div class={hasFailed ? "notice finding bad" : "notice finding"}>
+    <div class={losses.some(isFailure) ? "notice finding bad" : "notice finding"}>
       <div>
-        <strong>{t(losses.every(isFailure) ? "failedAfter" : "leftAfter", values)}</strong>
-        <p>
-          <a href={hrefOf(change)}>{change.changeId}</a>
-          {[formatMoment(after.fromMs), change.user, change.message].map((each) => each && ` · ${each}`)} <State change={change} />
-        </p>
+        <strong>{describeFinding(finding)}</strong>
+        {!service && (
+          <p>
+            <a href={hrefOf(change)}>{change.changeId}</a>
+            {[formatMoment(after.fromMs), change.user, change.message].map((each) => each && ` · ${each}`)} <State change={change} />
+          </p>
+        )}
         <p>{[...new Set(losses.map((each) => describeReason(each.reason)))].join(" · ")}</p>
       </div>
-      <button type="button" onClick={zoom}>
-        {t("zoom")}
-      </button>
+      {service ? (
+        <a href={href("service", { namespace: service.namespaceId, group: service.groupName, name: service.serviceName, tab: "timeline", period })}>
+          {t("timelineOf", { name: service.serviceName })}
+        </a>
+      ) : (
+        <button type="button" onClick={() => setQuery({ period })}>
+          {t("zoom")}
+        </button>
+      )}
     </div>
   );
 }

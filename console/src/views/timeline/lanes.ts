@@ -3,6 +3,8 @@
 import { addressOf, type Instance } from "../services/types";
 import { type History, type InstanceEvent, isFailure } from "./words";
 
+export const EVENTS_COUNT_MAX = 5000;
+
 export type State = "healthy" | "unhealthy" | "offline" | "unknown" | "absent";
 
 export interface Period {

@@ -69,6 +69,7 @@ export const t = textsOf({
   rolloutBegan: ["a rollout of {name} began", "{name} 开始分批发布"],
   seconds: ["{count} s", "{count} 秒"],
   start: ["Events before {time} may be missing.", "{time} 之前的事件可能缺失。"],
+  timelineOf: ["Timeline of {name}", "{name} 的时间线"],
   underSecond: ["under 1 s", "不到 1 秒"],
   unhealthy: ["Unhealthy", "不健康"],
   unknown: ["Unknown", "未知"],

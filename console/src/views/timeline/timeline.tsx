@@ -12,14 +12,13 @@ import { Chart } from "./chart";
 import { useConfigChanges } from "./config_changes";
 import { EventList } from "./events";
 import { FindingNotice, findLossesAfter, SOON_MS } from "./findings";
-import { buildLanes, findStart, isWithin, nameOf, overlaps, selectLanes } from "./lanes";
+import { buildLanes, EVENTS_COUNT_MAX, findStart, isWithin, nameOf, overlaps, selectLanes } from "./lanes";
 import { findPeriod, listChoices } from "./period";
 import { t } from "./texts";
 import type { History } from "./words";
 import "./timeline.css";
 
 const REFRESH_SECONDS = 10;
-const EVENTS_COUNT_MAX = 5000;
 const FINDINGS_COUNT_MAX = 3;
 
 interface TimelineProps {

@@ -238,6 +238,9 @@ def test_user_sees_only_what_it_may_read(tmp_path, connect):
         assert (found["callers"], found["callees"], found["hiddenCount"]) == ([], [], 1)
         assert ask(node, "attention", token) == {"services": [], "totalCount": 0, "missingMembers": []}
         assert ask(node, "service/configs", token) == {"configs": [], "totalCount": 0, "missingMembers": []}
+        for user, names in ((accounts.token, ["vault"]), (token, [])):
+            answer = call_http(node.port, "GET", "/nacos/v3/console/ns/departures", {"accessToken": user})
+            assert [each["serviceName"] for each in answer.json["data"]["services"]] == names
         assert "payroll" not in str(ask(node, "service/subscribers", token, pageNo=1, pageSize=10))
         for path in ("history", "callers", "service/configs"):
             answer = call_http(node.port, "GET", f"{ADMIN}/{path}", {"serviceName": "vault", "accessToken": token})

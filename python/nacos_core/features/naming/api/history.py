@@ -7,9 +7,9 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.features.naming import history
 from nacos_core.features.naming.api.instances import read_instances
-from nacos_core.features.naming.api.parameters import SERVICE
+from nacos_core.features.naming.api.parameters import SERVICE, may_read_services
 from nacos_core.features.naming.history import EventsQuestion, Recorded
-from nacos_core.features.naming.topics import EVENTS, SERVICE_CONFIGS, ConfigsQuestion
+from nacos_core.features.naming.topics import ACTIVITIES, EVENTS, SERVICE_CONFIGS, Activity, ConfigsQuestion
 from nacos_core.results.naming import History
 from nacos_core.server.authorization import may_view
 from nacos_core.server.call import Call, Deferred
@@ -20,6 +20,8 @@ from nacos_core.server.parameters import Parameters, text
 
 SHOWN_COUNT_MAX: Final = 50
 """Services that need attention, and configurations of a service, in one answer."""
+DEPARTED_COUNT_MAX: Final = 20
+"""Services with departures in one answer. The console sends further requests for each of them."""
 
 
 def routes(path: str) -> tuple[Route, ...]:
@@ -98,3 +100,43 @@ def list_configs(call: Call, asked: OneService) -> Deferred:
         return ServiceConfigs([ConfigName(*key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), answers.missing)
 
     return call.start(find)
+
+
+class ServiceName(msgspec.Struct, rename="camel"):
+    """A service."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+
+
+class Departures(msgspec.Struct, rename="camel"):
+    """The services that have lost instances, the latest loss first."""
+
+    services: list[ServiceName]
+    complete_since: int
+    """The services that did not fit into the answer have lost no instance since this time."""
+    missing_members: list[str]
+
+
+class AskedDepartures(Parameters):
+    since_ms: int = integer("since", "Earliest time, in milliseconds since 1970.")
+
+
+@endpoint(GET("/nacos/v3/console/ns/departures"), access="identity", response=Departures)
+async def list_departures(call: Call, asked: AskedDepartures) -> Departures:
+    """Return the services of all namespaces that have lost instances since a time, as far as the user may read them."""
+    answers = await call.context.cluster_query.ask_all(ACTIVITIES, asked.since_ms)
+    latest_ms: dict[Key, int] = {}
+
+    def add(activity: Activity) -> None:
+        key, _, departures_ms = activity
+        times_ms = [each for each in departures_ms.values() if each >= asked.since_ms]
+        if times_ms and may_read_services(call, *key):
+            latest_ms[key] = max(latest_ms.get(key, 0), *times_ms)
+
+    for part in answers.by_address.values():
+        await call.context.background.for_each(part, add)
+    keys = sorted(latest_ms, key=latest_ms.__getitem__, reverse=True)
+    complete_since = latest_ms[keys[DEPARTED_COUNT_MAX]] + 1 if len(keys) > DEPARTED_COUNT_MAX else 0
+    return Departures([ServiceName(*key) for key in keys[:DEPARTED_COUNT_MAX]], complete_since, answers.missing)
