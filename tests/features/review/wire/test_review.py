@@ -78,6 +78,8 @@ def all_writes(team: Team) -> Iterator[tuple[str, Callable[[User, dict[str, str]
                 fields.pop("mcpName", None)
             label = f"{method} {path} {operation.route.variant or ''}".strip()
             body = next((each for name, each in bodies.items() if name in label.lower()), None)
+            if path.endswith("/cs/config/key"):
+                body = json.dumps({"edits": [{"key": "threads", "value": "9"}]}).encode()
             sent = re.sub(r"\{\w+\}", "m", path)
             yield label, lambda user, more, call=(method, sent, body), own=fields: user.ask(*call, **own | more)
     key = {"dataId": "a.yaml", "group": "G", "tenant": "prod", "namespaceId": "prod", "content": "threads: 9"}
