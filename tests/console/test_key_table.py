@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from playwright.sync_api import expect
@@ -122,6 +123,17 @@ def test_keys_are_published_in_steps(node: NodeProcess, open_view: OpenView) -> 
     review(page).get_by_label("In steps").check()
     button(page, "Start rollout").click()
     expect(page).to_have_url(re.compile(r"/change\?.*id=change-"))
+
+
+def test_keys_are_scheduled(node: NodeProcess, open_view: OpenView) -> None:
+    page, namespace = open_keys(node, open_view)
+    page.get_by_label("Value of db.pool").fill("30")
+    review(page).get_by_label("At a time").check()
+    page.get_by_label("Reason").fill("at night")
+    page.get_by_label("Apply at").fill(f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M}")
+    button(page, "Schedule").click()
+    expect(page.get_by_text("Scheduled", exact=True)).to_be_visible()
+    assert published(node, namespace, "a.yaml")["content"] == CONTENT
 
 
 def test_3000_keys_by_keyboard_in_chinese_on_a_phone(node: NodeProcess, open_view: OpenView) -> None:
