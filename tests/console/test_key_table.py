@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 from console.conftest import accessibility_errors, watch_traces
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish, published
+from console.test_failures import fail_as_a_proxy
 from console.test_shell import log_in
 from support.keys import change
 from support.reviews import PROTECTION, User
@@ -105,7 +106,9 @@ def test_mask_is_no_value_and_edits_are_guarded(node: NodeProcess, open_view: Op
 def test_change_of_a_colleague_is_not_overwritten(node: NodeProcess, open_view: OpenView) -> None:
     page, namespace = open_keys(node, open_view)
     for key in ("db.pool", "db.password"):
+        page.reload()
         page.get_by_label(f"Value of {key}").fill("30")
+        expect(page.get_by_role("row").filter(has_text=key).locator("time")).to_be_visible()
         expect(review(page)).to_be_visible()
         assert change(User(node.port, ""), {key: "777"}, namespaceId=namespace).status == 200
         button(page, "Publish").click()
@@ -157,6 +160,14 @@ def test_3000_keys_by_keyboard_in_chinese_on_a_phone(node: NodeProcess, open_vie
     page.keyboard.press("Enter")
     expect(page.get_by_text("a.yaml 已发布")).to_be_visible()
     assert published(node, namespace, "a.yaml")["content"] == content.replace(": 2990", ": 1")
+
+
+def test_keys_do_not_need_their_last_changes(node: NodeProcess, open_view: OpenView) -> None:
+    page, _ = open_keys(node, open_view)
+    with page.route(re.compile("changes=true"), fail_as_a_proxy):
+        page.reload()
+        expect(page.get_by_text("This view may be out of date.")).to_be_visible()
+        expect(page.get_by_label("Value of db.pool")).to_have_value("5")
 
 
 def test_unreadable_content_says_why(node: NodeProcess, open_view: OpenView) -> None:

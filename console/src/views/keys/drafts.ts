@@ -2,6 +2,7 @@
 
 import { api, type Data } from "../../api/client";
 import type { ConfigKey } from "../../api/configs";
+import { useData } from "../../components/data";
 import { hasMask, MASK } from "../values/values";
 import { t } from "./texts";
 
@@ -31,12 +32,20 @@ export interface Edit {
 export type Draft = Edit & { seen: Row };
 export type Drafts = ReadonlyMap<string, Draft>;
 
-/** Return the keys with masks, and how far back their last changes are known. */
-export async function loadKeys(name: ConfigKey, signal?: AbortSignal) {
-  const { keys, lastChanges = {}, reach } = await api.get(`${KEY}/list`, { ...name, changes: true }, signal);
+/** Return the keys with masks. With `hasChanges`, also their last changes, and how far back those are known. */
+export async function loadKeys(name: ConfigKey, hasChanges: boolean, signal?: AbortSignal) {
+  const { keys, lastChanges = {}, reach } = await api.get(`${KEY}/list`, { ...name, changes: hasChanges }, signal);
   const changes = new Map(Object.entries(lastChanges)); // a key may be called `constructor`
   const rows = keys.map((stored): Row => ({ key: stored.key, stored, lastChange: changes.get(stored.key) }));
   return { rows, reach };
+}
+
+/** Load the keys, and then their last changes: for those, the node must read many versions. */
+export function useKeys(name: ConfigKey) {
+  const list = useData((signal) => loadKeys(name, false, signal), []);
+  const traced = useData(async (signal) => list.data && { of: list.data, ...(await loadKeys(name, true, signal)) }, [list.data]);
+  const current = traced.data?.of === list.data ? traced.data : undefined;
+  return { ...list, data: current ?? list.data, error: list.error ?? traced.error };
 }
 
 export function newRow(key: string): Row {
@@ -56,13 +65,17 @@ function changesNothing({ stored }: Row, { value, spelling }: Edit): boolean {
   return !stored.isHidden && spelling === "auto" && value === stored.value;
 }
 
-/** Return the edited keys that somebody else has changed. Only its last change tells that of a masked value. */
-export function findOutdated(drafts: Drafts, rows: readonly Row[]): string[] {
+/**
+ * Return the edited keys that somebody else has changed. Only its last change tells that of a masked value.
+ * `shown` has the last changes that arrived after an edit; it is undefined while they are unknown.
+ */
+export function findOutdated(drafts: Drafts, rows: readonly Row[], shown: ReadonlyMap<string, Row> | undefined): string[] {
   const current = new Map(rows.map((row) => [row.key, row]));
   const isOutdated = ({ key, stored, lastChange }: Row) => {
     const now = current.get(key) ?? newRow(key);
     if (now.stored?.value !== stored?.value || now.stored?.type !== stored?.type) return true;
-    return Boolean(stored?.isHidden && now.lastChange && now.lastChange.changeId !== lastChange?.changeId);
+    if (!stored?.isHidden || !now.lastChange || !(lastChange ?? shown)) return false;
+    return now.lastChange.changeId !== (lastChange ?? shown?.get(key)?.lastChange)?.changeId;
   };
   return [...drafts.values()].filter(({ seen }) => isOutdated(seen)).map(({ seen }) => seen.key);
 }

@@ -6,7 +6,7 @@ import { ApiError } from "../../api/client";
 import { type ConfigKey, DEFAULT_GROUP, keyText, type Publishing } from "../../api/configs";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
-import { Empty, useData } from "../../components/data";
+import { Empty } from "../../components/data";
 import { toast, toastError } from "../../components/dialog";
 import { Checkbox, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -18,7 +18,7 @@ import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
 import { Trouble } from "../changes/trouble";
 import { columnsOf } from "./columns";
-import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, withEdit } from "./drafts";
+import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
 import { KeyHistory } from "./history";
 import { loadPreview, type Preview, publishKeys, Review } from "./review";
 import { t } from "./texts";
@@ -34,7 +34,7 @@ export default function KeysPage() {
 }
 
 function Keys({ name }: { name: ConfigKey }) {
-  const list = useData((signal) => loadKeys(name, signal), []);
+  const list = useKeys(name);
   const [drafts, setDrafts] = useState<Drafts>(new Map());
   const [opened, setOpened] = useState<{ row: Row; edit: Edit | undefined }>();
   const [preview, setPreview] = useState<Preview>();
@@ -55,10 +55,11 @@ function Keys({ name }: { name: ConfigKey }) {
   const shown = stored && [...added, ...stored.filter(isShown)];
   const rows = useLocalRows(shown, (row, column) => (column === "changed" ? (row.lastChange?.time ?? 0) : row.key), search + showsEdited);
 
+  const editsSecret = [...drafts.values()].some(({ seen }) => seen.stored?.isHidden);
   /** Return whether somebody else has changed an edited key. The user must then review the edits again. */
   const noticeOthers = async () => {
-    const current = (await loadKeys(name)).rows;
-    const changed = findOutdated(drafts, current);
+    const current = (await loadKeys(name, editsSecret)).rows;
+    const changed = findOutdated(drafts, current, list.data?.reach ? byKey : undefined);
     if (!changed.length) return false;
     setDrafts((before) => rebase(before, current));
     setOutdated(changed);
@@ -68,7 +69,7 @@ function Keys({ name }: { name: ConfigKey }) {
   };
   const unlessOutdated = async <Result,>(send: () => Promise<Result>): Promise<Result | undefined> => {
     // The node compares no masked values, because its answer would confirm a guess.
-    if ([...drafts.values()].some(({ seen }) => seen.stored?.isHidden) && (await noticeOthers())) return undefined;
+    if (editsSecret && (await noticeOthers())) return undefined;
     try {
       return await send();
     } catch (error) {
