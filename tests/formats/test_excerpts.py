@@ -20,9 +20,10 @@ URL = "jdbc:mysql://db:3306/shop?" + "&".join(f"option{number}=true" for number 
         (f"{URL}&password=******&{URL}", f"{URL}&password=******&{URL}", "password=******", "password=******"),
         ("A" * 500 + "x" + "A" * 500, "A" * 1001, "AxA", "AAA"),
         (f"{URL} x", f"{URL}x", "true x", "truex"),
+        (f"a&password=******&{URL}&z=1", f"a&password=******&{URL}&z=2", "password=******", "z=2"),
         ("short", URL, "short", "jdbc:mysql"),
     ],
-    ids=["end", "quotes", "added", "both ends", "middle", "secret", "one word", "blank", "short"],
+    ids=["end", "quotes", "added", "both ends", "middle", "secret", "one word", "blank", "secret and end", "short"],
 )
 def test_excerpts_have_the_difference(one, other, in_one, in_other):
     shown = shorten_pair(one, other)

@@ -74,7 +74,7 @@ def test_other_bytes_stay(type, source, target, result):
 
 
 def test_one_item_cannot_be_chosen():
-    with pytest.raises(Uncertain, match=r"no key c\[2\]"):
+    with pytest.raises(Uncertain, match="a list is one key"):
         pair("yaml", "c[0]: a\nc[1]: b\nc[2]: c", "c[0]: a").choose(["c[2]"])
 
 
@@ -89,6 +89,7 @@ def test_item_with_a_dot_leaves_no_gap():
     ("type", "source", "target", "reason"),
     [
         ("properties", "h[0]=x", "h[0]=a\nt=1\nh[0]=b", "more than once"),
+        ("properties", "h[0]=x", "h.0=a", "h is another spelling of h.0"),
         ("yaml", "h: [x]", "h[0]: a\nh[1]: b # ours", "comment"),
     ],
 )

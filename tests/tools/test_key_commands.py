@@ -76,6 +76,11 @@ def test_secret_comes_from_stdin_or_a_file(server, tmp_path):
     assert run("set a.yaml db.password -").code == 2, "an unset variable of a pipeline"
 
 
+def test_value_from_stdin_is_not_printed_under_a_misspelled_key(server):
+    done = run("set a.yaml db.pasword -", "Hunter2x\n")
+    assert (done.code, "Hunter2x" in done.out + done.err, "is not masked" in done.err) == (0, False, True)
+
+
 @pytest.mark.parametrize("words", ["", "a", "a=Hunter2 b=2", "a 1 Hunter2", "a 1 a 2", "a - b -", "a 1 --file f"])
 def test_wrong_usage_changes_and_quotes_nothing(server, capsys, words):
     with pytest.raises(SystemExit, match="2"):

@@ -24,11 +24,8 @@ def shorten_pair(one: str, other: str) -> tuple[str, str]:
         return one, other
     words, other_words = list(_word.finditer(one)), list(_word.finditer(other))
     changes = _find_changes([each[0] for each in words], [each[0] for each in other_words])
-    if changes:
-        spans = [_locate(words, own, one) for own, _ in changes]
-        other_spans = [_locate(other_words, own, other) for _, own in changes]
-    else:
-        spans, other_spans = _find_hidden_changes(one, other), _find_hidden_changes(other, one)
+    spans = [_locate(words, own, one) for own, _ in changes] or _find_change_of_layout(one, other)
+    other_spans = [_locate(other_words, own, other) for _, own in changes] or _find_change_of_layout(other, one)
     return _cut(one, spans), _cut(other, other_spans)
 
 
@@ -56,19 +53,21 @@ def _locate(words: list[re.Match[str]], numbers: range, text: str) -> tuple[int,
     return start, words[numbers[-1]].end() if numbers else start
 
 
-def _find_hidden_changes(text: str, other: str) -> list[tuple[int, int]]:
-    """Values with the same words differ in quotes or white space, or else behind a mask."""
+def _find_change_of_layout(text: str, other: str) -> list[tuple[int, int]]:
+    """Values with the same words differ in quotes or white space, or else only behind a mask."""
     if text != other:
         at = _count_common(text, other)
         return [(at, at)]
-    return [found.span() for found in re.finditer(re.escape(MASK), text)] or [(0, SHOWN_CHARACTERS_MAX)]
+    return [] if MASK in text else [(0, SHOWN_CHARACTERS_MAX)]
 
 
 def _cut(text: str, spans: list[tuple[int, int]]) -> str:
     if len(text) <= SHOWN_CHARACTERS_MAX:
         return text
+    # A secret may differ too. Only the first is added, so that many of them do not crowd out a certain difference.
+    mask = text.find(MASK)
     shown, at = "", 0
-    for start, end in spans:
+    for start, end in sorted([*spans, (mask, mask + len(MASK))] if mask >= 0 else spans):
         start, end = max(start - _CONTEXT_CHARACTERS, at), min(end + _CONTEXT_CHARACTERS, len(text))
         shown += (_GAP if start > at else "") + text[start:end]
         at = max(at, end)

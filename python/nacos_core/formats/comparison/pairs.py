@@ -9,7 +9,7 @@ from nacos_core.formats.content_types import format_of
 from nacos_core.formats.keys import outline
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
-from nacos_core.formats.keys.names import list_sections, relax
+from nacos_core.formats.keys.names import list_sections, relax, split_item
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
 from nacos_core.results.promotion import KeyDifference, Presence
@@ -86,6 +86,9 @@ class Pair:
                 sections.setdefault(section + profiles, []).append(each.key)
         keys = set[str]()
         for name in names:
+            list_name, item = split_item(name)
+            if item and list_name in settings:
+                raise Uncertain(f"{name} is a part of the list {list_name}, and a list is one key")
             if name not in settings and name not in sections:
                 raise Uncertain(f"the source has no key {name}{guess_of(name[:200], list(settings)[:1000])}")
             keys.update([name] if name in settings else sections[name])

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from nacos_core.formats.keys.names import list_sections
+from nacos_core.formats.keys.names import list_sections, without_brackets
 from nacos_core.formats.keys.outline import Outline, Setting, Uncertain
 
 
@@ -21,8 +21,22 @@ def check_result(
         else:  # an empty section is no setting any more once it has keys
             is_right = wanted is not None and wanted.is_vacant and (wanted.name, wanted.scope) in filled
         if not is_right:
-            raise Uncertain(f"{key} would get a wrong value, because of an anchor or the layout of the content")
-    _check_profiles(after, [each.key for each in written if each.key not in before.settings])
+            raise Uncertain(f"{key} would get a wrong value, through an anchor or its layout: edit the text instead")
+    added = [each.key for each in written if each.key not in before.settings]
+    if added:
+        _check_profiles(after, added)
+        _check_spellings(after, added)
+
+
+def _check_spellings(after: Outline[Any], added: Sequence[str]) -> None:
+    """Spring binds ``a[b.c]`` like ``a.b.c``, and ``hosts.0`` like ``hosts[0]``. One of the two would be ignored."""
+    first_spellings: dict[tuple[str, str], str] = {}
+    for setting in after.settings.values():
+        for item in setting.values:
+            other = first_spellings.setdefault((without_brackets(setting.name + item), setting.scope), setting.key)
+            if other != setting.key and (other in added or setting.key in added):
+                new, old = (other, setting.key) if other in added else (setting.key, other)
+                raise Uncertain(f"{new} is another spelling of {old}, or of its items: change that key instead")
 
 
 def _check_profiles(after: Outline[Any], added: Sequence[str]) -> None:

@@ -13,6 +13,7 @@ from nacos_core.formats.keys.names import relax, split_item
 from nacos_core.formats.keys.outline import Edit, Setting, Uncertain
 from nacos_core.formats.keys.reading import BOM
 from nacos_core.formats.keys.spelling import spell_json
+from nacos_core.formats.masking.hiding import MASK
 from nacos_core.results.keys import KeyEdit
 
 _SIMILARITY_MIN: Final = 0.8
@@ -86,7 +87,7 @@ class _Editor:
             value = read_given(edit, text, old)
             if old is not None and value == old.single and not self.content.has_opening(old):
                 continue
-            self._check_text(edit.key, spell_json(value))
+            self._check_text(edit.key, spell_json(value), old)
             source, new = outline.draft(name, scope, value)
             if old is not None and new.values == old.values:
                 continue
@@ -109,7 +110,10 @@ class _Editor:
             raise Uncertain(f"{key!r} is no name for a new key: join names without blanks by single dots")
         return name, scope
 
-    def _check_text(self, key: str, spelled: str) -> None:
+    def _check_text(self, key: str, spelled: str, old: Setting[Any] | None) -> None:
+        # The guard of whole contents compares places, and so misses the mask of an item that has moved in its list.
+        if MASK in spelled and old is not None and self.content.show(old) != self.content.outline.spell(old):
+            raise Uncertain(f"{key}: its new value has {MASK} in the place of a stored secret: put the real text there")
         if self.content.stored.is_template and OPENING in spelled:
             raise Uncertain(f"{key}: the content is a template, so {OPENING} would begin a reference: edit its text")
         try:
@@ -146,7 +150,13 @@ class _Editor:
         before = self.content
         text = before.outline.apply(edits)
         stored = before.stored._replace(content=BOM + text if before.stored.content.startswith(BOM) else text)
-        self.content = KeyedContent(stored, before.format, before.known, "the content with this change")
+        try:
+            self.content = KeyedContent(stored, before.format, before.known)
+        except Uncertain:  # the advice of the parser would be about a text that nobody has written
+            why = "it would be too long, or lack an anchor that is in use, or not fit its layout"
+            raise Uncertain(
+                f"the content cannot be read with this change, because {why}: edit the text instead"
+            ) from None
         check_result(before.outline, self.content.outline, written, removed)
 
 

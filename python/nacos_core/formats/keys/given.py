@@ -7,6 +7,7 @@ from typing import Any, Final
 from nacos_core.formats.keys.outline import Setting, Single, Uncertain, Value
 from nacos_core.results.keys import KeyEdit
 
+_AS_JSON: Final = "--as json (the spelling json)"
 _BOOLEANS: Final = ("true", "false")
 _is_number = re.compile(r"(?!-0\Z)-?(?:0|[1-9][0-9]{0,17})(?:\.[0-9]{1,17})?").fullmatch
 """The numbers that JSON and all versions of YAML read alike."""
@@ -19,7 +20,7 @@ def read_given(edit: KeyEdit, text: str, old: Setting[Any] | None) -> Value:
     if edit.spelling == "json":
         return _read_json(edit.key, text)
     if old is not None and old.type == "list":
-        raise Uncertain(f'{edit.key} is a list: give its new items as JSON, such as ["a", "b"]')
+        raise Uncertain(f'{edit.key} is a list: give all its items as JSON, such as ["a", "b"], with {_AS_JSON}')
     if edit.spelling == "text":
         return Single("text", text)
     single = old.single if old is not None else None

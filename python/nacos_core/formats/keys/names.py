@@ -39,6 +39,11 @@ def split_outside_brackets(name: str) -> list[str]:
     return _level.findall(name)
 
 
+def without_brackets(name: str) -> str:
+    """Return ``a.b.c.0`` for ``a[b.c][0]``."""
+    return name.replace("[", ".").replace("]", "")
+
+
 def relax(name: str) -> str:
     """Return the form in which Spring takes ``max-size`` for ``maxSize``, and an item for a part of its list."""
     return split_item(name).list_name.replace("-", "").replace("_", "").lower()

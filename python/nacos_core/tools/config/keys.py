@@ -112,7 +112,8 @@ def set_keys(
     values = read_values(out, words, file, keeps_line_break=keep_line_break)
     choice["spelling"] = choice["spelling"] or "auto"
     change = client.keys.set(data_id, values, **choice, **terms)
-    _report(out, client, data_id, change, [*values, *choice["remove"]])
+    private = [key for key, word in zip(words[::2], words[1::2], strict=False) if word == "-"]
+    _report(out, client, data_id, change, [*values, *choice["remove"]], private)
 
 
 @main.command("remove")
@@ -147,10 +148,20 @@ def history(out: Printer, client: BlockingClient, data_id: str, key: str, group:
 
 
 def _report(
-    out: Printer, client: BlockingClient, data_id: str, change: Change[KeysChanged], keys: Sequence[str]
+    out: Printer,
+    client: BlockingClient,
+    data_id: str,
+    change: Change[KeysChanged],
+    keys: Sequence[str],
+    private: Sequence[str] = (),
 ) -> None:
+    """Print the result. The keys of ``private`` came from stdin, so their values probably must not reach a log."""
     done = settle(out, client, change)
-    out.patch(done.difference.split("\n")[:-1])
+    unmasked = [each.key for each in done.changes if each.key in private and each.after and not each.after.is_hidden]
+    if unmasked:
+        out.note(f"no difference is printed, because the value of {unmasked[0]} is not masked: all viewers can see it")
+    else:
+        out.patch(done.difference.split("\n")[:-1])
     changed = [each.key for each in done.changes] or keys
     names = ", ".join(changed) if len(changed) <= _NAMED_COUNT else count_of(len(changed), "key")
     texts = {
