@@ -91,7 +91,9 @@ def test_change_that_ended_instances_is_not_green(node: NodeProcess, open_view: 
 
 def count_one_survivor(route: Route) -> None:
     answer = route.fetch().json()
-    for change in answer["data"]["changes"] if "changes" in answer["data"] else [answer["data"]["change"]]:
+    data = answer["data"]
+    changes = data["changes"] if "changes" in data else [data["change"]]
+    for change in changes:
         change["clients"] = {"count": 1, "appliedCount": 1}
     route.fulfill(json=answer)
 
