@@ -72,7 +72,7 @@ def test_terms_that_nacos_lacks_change_nothing(client, terms):
 
 
 def test_mask_does_not_replace_a_secret(client):
-    with pytest.raises(nacos_core.ConfigRefused, match="the mask"):
+    with pytest.raises(nacos_core.ConfigRefused, match="in the place of a stored secret"):
         client.keys.set(NAME, "db.password", "******")
     assert read(client) == CONTENT
 

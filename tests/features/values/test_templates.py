@@ -19,7 +19,7 @@ READERS = {
     "json": json.loads,
     "toml": tomllib.loads,
     "xml": lambda text: [[each.tag, each.attrib, each.text or ""] for each in ElementTree.fromstring(text).iter()],
-    "properties": lambda text: properties.parse_properties(text.split("\n")),
+    "properties": lambda text: properties.parse_properties(text),
 }
 texts = st.lists(st.sampled_from([*WORDS, "a", "2026-01-02", "e3", "0x"]), min_size=1, max_size=4).map("".join)
 
