@@ -26,7 +26,7 @@ from nacos_core.formats.keys.content import KeyedContent
 from nacos_core.formats.keys.editing import Edited, edit_keys
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
-from nacos_core.formats.masking.hiding import MASK, hidden_difference
+from nacos_core.formats.masking.hiding import hidden_difference
 from nacos_core.results.config import StoredConfig
 from nacos_core.results.keys import ConfigKey, KeyEdit, KeysChanged
 
@@ -71,7 +71,6 @@ class LocalKeys:
         base = await self._read_stored()
         before = await self._parse(base)
         edited = await run_sync(edit_keys, before, edits)
-        await run_sync(_refuse_masks, before, edits, edited)
         shown = await run_sync(self._describe, before, edited)
         if not edited.changed:
             await self._refuse_if_planned(terms)
@@ -144,14 +143,6 @@ class LocalKeys:
             contents, name = (before.stored.content, edited.content.stored.content), self._data_id
             difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
         return KeysChanged("", "checked", changes, difference, edited.warnings)
-
-
-def _refuse_masks(before: KeyedContent, edits: Sequence[KeyEdit], edited: Edited) -> None:
-    """Refuse a value that was copied from a masked list. Unlike nacos-core, Nacos would store it."""
-    for each in edits:
-        old = before.find(each.key) if each.key in edited.changed and MASK in (each.value or "") else None
-        if old is not None and old.is_hidden:
-            raise ConfigRefused(f"the mask {MASK} would replace the secret of {each.key}: give the real value")
 
 
 def _checks_over_http(kind: str) -> bool:
