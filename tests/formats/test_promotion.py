@@ -142,3 +142,7 @@ def test_another_parser_reads_the_merged_tree(source, target, indent):
         assert read(promote(type, write(source, indent=2), write(target, indent=indent)).content) == merge(
             target, source
         )
+
+
+def test_copy_of_no_keys_leaves_a_target_with_only_comments():
+    assert pair("yaml", "a: 1", "# later\n").copy([]).content == "# later\n"

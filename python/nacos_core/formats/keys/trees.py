@@ -55,7 +55,7 @@ class YamlOutline(Outline[TreePart]):
 
     def take(self, source: Self, chosen: Sequence[Setting[TreePart]]) -> Iterator[Edit]:
         """Replace values in their places, and add the other keys to their sections."""
-        if not self._roots:  # only ``draft`` gets here, because a copy needs a document for its profiles
+        if chosen and not self._roots:  # only ``draft`` gets here, because a copy needs a document for its profiles
             return iter([self.append_lines(source.text)])
         return TreeEditor(self, self._roots, source).take(chosen)
 
