@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 SETTINGS = "".join(f"key{number}: value\n" for number in range(80))
 COMMANDS = ("config set", "status", "config get")
-"""In the order in which they run: the last one reads what the first has written."""
+"""In the order in which they run: the last one reads the content of the first."""
 GRPC_PORT_OFFSET = 1000
 
 

@@ -166,7 +166,7 @@ class Follower:
         # Each copier lists its target, which is the source of the other one.
         second, first = await run_all(lambda copier: copier.list_target(namespace), copiers)
         listed, before = (first, second), self._listed.get(namespace)
-        # The first comparison has no earlier lists, so the state says what may have disappeared meanwhile.
+        # The first comparison has no earlier lists, so the state names the items that may have disappeared.
         known = self._state.keys(namespace) if before is None else []
         for number in (0, 1):
             own, other = listed[number], listed[1 - number]

@@ -47,7 +47,7 @@ class _Selection(NamedTuple):
             raise SettingsError(respell("releases by --ips or --tag have a fixed name and priority"))
 
     def parse(self) -> tuple[dict[str, str], gray_terms.Terms]:
-        """Return the parameters, and what the server will make of them. Raise ``SettingsError`` for invalid ones."""
+        """Return the parameters, and their meaning for the server. Raise ``SettingsError`` for invalid ones."""
         given = encode(betaIps=self.ips, tag=self.tag, grayLabels=self.labels, grayPercent=self.percent)
         given |= encode(grayName=self.name, grayPriority=self.priority)
         form = {field: text for field, text in given.items() if text}

@@ -126,7 +126,7 @@ class _HealthComparison:
         self._rollout, self._readings, self._good_before = rollout, readings, good_before
         # Before the first step no instance has the new version, and the check must prove itself on the others.
         self._judged, self._others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
-        # Only an instance that was good before the step can show what the step has done.
+        # Only an instance that was good before the step can show the effect of the step.
         self._canaries = [each for each in self._judged if each in good_before]
         self._controls = [each for each in self._others if each in good_before]
 

@@ -152,7 +152,7 @@ class _Editor:
         stored = before.stored._replace(content=BOM + text if before.stored.content.startswith(BOM) else text)
         try:
             self.content = KeyedContent(stored, before.format, before.known)
-        except Uncertain:  # the advice of the parser would be about a text that nobody has written
+        except Uncertain:  # the advice of the parser would be about a text that the user never sees
             why = "it would be too long, or lack an anchor that is in use, or not fit its layout"
             raise Uncertain(
                 f"the content cannot be read with this change, because {why}: edit the text instead"

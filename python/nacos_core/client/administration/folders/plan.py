@@ -445,7 +445,7 @@ def _find_leftovers(key: Key, old: Config | None, new: Config) -> Iterator[str]:
 
 
 def _build_subject(plan: Plan, key: Key, new: Config) -> schema.Subject:
-    """Return what the validation gets. For a template that is the finished content, with masks for its secrets."""
+    """Return the content to validate. For a template that is the finished content, with masks for its secrets."""
     content, mask = (plan.values.finished[key], hiding.MASK) if new.values else (new.content, "")
     type = new.type if new.type in schema.TYPES else ""
     return schema.Subject(
