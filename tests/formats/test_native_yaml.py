@@ -58,7 +58,7 @@ def test_both_parsers_agree(count, monkeypatch):
             accepted_count += 1
             ported = read_yaml(text, Tolerance.NONE, spend_nothing)  # a budget always takes the port
             assert list(map(describe, roots)) == list(map(describe, ported)), text
-    assert accepted_count > count / 5
+    assert accepted_count > count / 4
 
 
 def test_ordinary_settings_are_parsed_natively_and_deep_ones_are_not(monkeypatch):

@@ -53,13 +53,17 @@ def may_read(text: str) -> bool:
     return yaml.__with_libyaml__ and not _DISPUTED.search(f"\n{text}")
 
 
-def is_disputed(node: Node) -> bool:
+def is_disputed(node: Node, text: str) -> bool:
     """Return whether SnakeYAML may read the brackets within a node in another way than libyaml has."""
+    previous_end = node.start
     for each in node.children:
         if each.kind != "scalar":
-            if is_disputed(each):
+            if is_disputed(each, text):
                 return True
-        # They also give an omitted value another place.
-        elif node.is_flow and not each.style and (each.is_omitted or "?" in each.text or ":" in each.text):
-            return True
+        elif node.is_flow and not each.style:
+            # They also give another place to a value that is omitted behind its colon.
+            written = text[previous_end : each.start] if each.is_omitted else each.text
+            if "?" in written or ":" in written:
+                return True
+        previous_end = each.end
     return False

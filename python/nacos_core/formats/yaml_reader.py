@@ -17,7 +17,7 @@ def read_yaml(text: str, tolerance: Tolerance, budget: Spend | None = None) -> l
     if budget is None and yaml_native.may_read(text):
         with suppress(Malformed):
             roots = build(yaml_native.parse, text, tolerance, spend)
-            if not any(map(yaml_native.is_disputed, roots)):
+            if not any(yaml_native.is_disputed(each, text) for each in roots):
                 return roots
     try:
         return build(yaml_syntax.parse_like_spring, text, tolerance, spend)
