@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+import traceback
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.applications import BOUNDS_S, Applications, build_applications
@@ -19,6 +21,7 @@ from support.reviews import User
 from support.webhook_receiver import Receiver
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from support.ordinary_site import Site
@@ -27,6 +30,7 @@ ROUND_S = 20.0
 ROUNDS_PER_MOVE = 3
 ROUNDS_PER_CRASH = 30
 DOWN_S = 5
+FAILED_STEPS_MAX = 20
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -58,7 +62,8 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
             while run.has_time(seconds):
                 next_round_at = time.monotonic() + ROUND_S
                 security.log_in()
-                traffic.visit(site, security, commands, len(run.samples))
+                with run.step("a visit"):
+                    traffic.visit(site, security, commands, len(run.samples))
                 run.play_round()
                 time.sleep(max(0.0, next_round_at - time.monotonic()))
             end = applications.now()
@@ -76,6 +81,19 @@ class _Run:
         self._watched, *self._others = site.cluster.nodes
         self._dns_ports = dict(zip(site.cluster.nodes, free_ports(3), strict=True))
         self._upgraded_at = 0.0
+        self._failed_steps_count = 0
+
+    @contextmanager
+    def step(self, name: str) -> Iterator[None]:
+        """An error in the block fails the run only at its end, so that hours of samples still get their verdict."""
+        try:
+            yield
+        except Exception as error:
+            self._failed_steps_count += 1
+            if self._failed_steps_count > FAILED_STEPS_MAX:
+                raise
+            traceback.print_exc()
+            self._judge.record_violation(self._applications.now(), f"{name} has failed: {error!r}")
 
     def has_time(self, seconds: float) -> bool:
         return self._applications.now() < self._upgraded_at + seconds
@@ -100,12 +118,16 @@ class _Run:
     def play_round(self) -> None:
         number = len(self.samples)
         self._site.begin_day()
-        self._site.play_day()
-        self._site.take_back_one(within_days=1)
-        traffic.administer(self._site, number)
-        traffic.look_up(self._dns_ports[self._watched])
+        with self.step("the work of the site"):
+            self._site.play_day()
+            self._site.take_back_one(within_days=1)
+        with self.step("the work of the administrator"):
+            traffic.administer(self._site, number)
+        with self.step("a query over DNS"):
+            traffic.look_up(self._dns_ports[self._watched])
         for receiver in (self._site.receiver, self._collector):
-            receiver.wait(1)
+            with self.step("the delivery of webhooks and traces"):
+                receiver.wait(1)
             receiver.received.clear()
         self._applications.check()
         self._take_sample()
