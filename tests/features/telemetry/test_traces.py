@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import http.server
 import json
 import subprocess
@@ -16,6 +17,7 @@ import trio
 pytest.importorskip("opentelemetry.sdk")
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.sdk.trace import Span
 
 from nacos_core.features.telemetry.tasks import traces
 from nacos_core.node import run_node
@@ -119,6 +121,24 @@ def test_publication_over_http_is_traced_to_its_push(collector: Collector, tmp_p
     assert request.start_time_unix_nano <= log.start_time_unix_nano <= log.end_time_unix_nano
     assert log.end_time_unix_nano == replication.start_time_unix_nano <= replication.end_time_unix_nano
     assert push.end_time_unix_nano > push.start_time_unix_nano
+
+
+@pytest.mark.thorough
+def test_spans_of_old_changes_are_freed(collector: Collector, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(traces, "TRACED_PUSH_SECONDS", 0.0)
+
+    def count_spans() -> int:
+        gc.collect()
+        return sum(Span in type(each).__mro__ for each in gc.get_objects())
+
+    def use(port: int) -> None:
+        before = count_spans()
+        for number in range(30):
+            form = {"dataId": f"a{number}", "group": phrases.GROUP, "content": "x"}
+            assert call_http(port, "POST", phrases.V1_CONFIG, form=form, headers=CONTEXT).text == "true"
+        assert count_spans() - before < 10
+
+    run_traced(collector, tmp_path, use)
 
 
 @pytest.mark.thorough

@@ -170,8 +170,15 @@ class Traces:
         if isinstance(key, tuple):  # of a configuration
             self._changes.pop(key, None)
             self._changes[key] = (trio.current_time() + TRACED_PUSH_SECONDS, parent)
-            if len(self._changes) > limits.TRACED_COUNT_MAX:
-                self._changes.popitem(last=False)
+            self._forget_old_changes()
+
+    def _forget_old_changes(self) -> None:
+        """Free the spans that no push can join any more, and those beyond the limit."""
+        while self._changes:
+            ends_at, _ = next(iter(self._changes.values()))
+            if trio.current_time() < ends_at and len(self._changes) <= limits.TRACED_COUNT_MAX:
+                return
+            self._changes.popitem(last=False)
 
 
 def _keep(spans: OrderedDict[Id, trace.Span], id: Id, span: trace.Span) -> None:
