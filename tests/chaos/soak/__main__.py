@@ -15,7 +15,7 @@ MINUTES_DEFAULT = 120
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="make soak", description=__doc__)
-    parser.add_argument("--minutes", type=float, default=MINUTES_DEFAULT, help="time after the upgrade (default: 120)")
+    parser.add_argument("--minutes", type=float, default=MINUTES_DEFAULT, help="time of the watch (default: 120)")
     parser.add_argument("--seed", type=int, default=1, help="default: 1")
     parser.add_argument("--before", type=Path, required=True, help="interpreter with the previous release")
     parser.add_argument("--python", type=Path, required=True, help="interpreter with the new one and its extras")

@@ -84,6 +84,10 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
     )
 
 
+def read_history_bytes(node: NodeProcess) -> float:
+    return _read_gauge(ask(node, "GET", "/metrics").text, "history_bytes")
+
+
 def find_growing(samples: Sequence[Sample]) -> list[str]:
     """Return the needs that have not levelled off. A table that doubles its capacity rises only once."""
     growing = [name for name, ceiling in CEILINGS.items() if max(_column(samples, name)) > ceiling]

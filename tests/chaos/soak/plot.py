@@ -10,7 +10,7 @@ from chaos.soak.needs import Sample
 
 def plot(samples: list[Sample], file: Path) -> None:
     figure = Figure(figsize=(12, 10), layout="constrained")
-    figure.supxlabel("minutes after the upgrade")
+    figure.supxlabel("minutes of the watch")
     minutes, *columns = zip(*samples, strict=True)
     for place, values in enumerate(columns, 1):
         axes = figure.add_subplot(5, 3, place)

@@ -13,6 +13,7 @@ from chaos.judge import Judge
 from chaos.run import check_departure, check_writes
 from chaos.security import Security
 from chaos.soak import needs, traffic
+from nacos_core.features.memory.rules import CHATTER_BYTES_MAX
 from support.changes import INSTANCE
 from support.cluster_process import wait_ready
 from support.ordinary_site import make_cluster, start_site
@@ -31,6 +32,8 @@ ROUNDS_PER_MOVE = 3
 ROUNDS_PER_CRASH = 30
 DOWN_S = 5
 FAILED_STEPS_MAX = 20
+BURSTS_MAX = 100
+BURST_WRITES_COUNT = 1000
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -59,6 +62,8 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
         with Applications(cluster, commands, judge, security) as applications:
             run = _Run(site, applications, judge, collector)
             run.upgrade(new_python)
+            run.fill_history()
+            run.begin_watch()
             while run.has_time(seconds):
                 next_round_at = time.monotonic() + ROUND_S
                 security.log_in()
@@ -80,7 +85,7 @@ class _Run:
         self._collector = collector
         self._watched, *self._others = site.cluster.nodes
         self._dns_ports = dict(zip(site.cluster.nodes, free_ports(3), strict=True))
-        self._upgraded_at = 0.0
+        self._began_at = 0.0
         self._failed_steps_count = 0
 
     @contextmanager
@@ -96,7 +101,7 @@ class _Run:
             self._judge.record_violation(self._applications.now(), f"{name} has failed: {error!r}")
 
     def has_time(self, seconds: float) -> bool:
-        return self._applications.now() < self._upgraded_at + seconds
+        return self._applications.now() < self._began_at + seconds
 
     def upgrade(self, python: str) -> None:
         """Restart the members in turn, and switch on the features whose extras only the new installation has."""
@@ -113,7 +118,20 @@ class _Run:
             wait_ready(node)
         self._site.user().do("POST", "/nacos/v3/admin/core/cluster/upgrade/finish")
         self._end_fault()
-        self._upgraded_at = self._applications.now()
+
+    def fill_history(self) -> None:
+        """Let a program write until its history gives way. Until then memory grows by design, which hides a leak."""
+        self._announce("the history fills")
+        for _ in range(BURSTS_MAX):
+            if needs.read_history_bytes(self._watched) > CHATTER_BYTES_MAX:
+                return
+            self._site.chatter(BURST_WRITES_COUNT)
+            self._check_deliveries()
+        raise AssertionError("the history has not reached its limit")
+
+    def begin_watch(self) -> None:
+        self._announce("the watch begins")
+        self._began_at = self._applications.now()
 
     def play_round(self) -> None:
         number = len(self.samples)
@@ -125,10 +143,7 @@ class _Run:
             traffic.administer(self._site, number)
         with self.step("a query over DNS"):
             traffic.look_up(self._dns_ports[self._watched])
-        for receiver in (self._site.receiver, self._collector):
-            with self.step("the delivery of webhooks and traces"):
-                receiver.wait(1)
-            receiver.received.clear()
+        self._check_deliveries()
         self._applications.check()
         self._take_sample()
         if number % ROUNDS_PER_CRASH == 1:
@@ -150,8 +165,14 @@ class _Run:
         for name in needs.find_growing(self.samples):
             self._judge.record_violation(at, f"{name} has not levelled off")
 
+    def _check_deliveries(self) -> None:
+        for receiver in (self._site.receiver, self._collector):
+            with self.step("the delivery of webhooks and traces"):
+                receiver.wait(1)
+            receiver.received.clear()
+
     def _take_sample(self) -> None:
-        sample = needs.measure(self._watched, (self._applications.now() - self._upgraded_at) / 60)
+        sample = needs.measure(self._watched, (self._applications.now() - self._began_at) / 60)
         with (self._cluster.folder / "samples.csv").open("a") as table:
             if not self.samples:
                 print(*sample._fields, sep=",", file=table)
@@ -169,6 +190,9 @@ class _Run:
         self._applications.adds_data = True
         time.sleep(DOWN_S)
         self._judge.begin_fault(self._applications.now(), name)
+        self._announce(name)
+
+    def _announce(self, name: str) -> None:
         print(f"{time.strftime('%X')} {self._applications.now():6.0f} s  {name}", flush=True)
 
     def _end_fault(self) -> None:
