@@ -7,6 +7,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from support.patience import PATIENCE_S
 
 LINES_COUNT = 5000
@@ -39,6 +41,24 @@ def test_full_pipe_drops_counted_lines_and_keeps_the_last() -> None:
 def test_program_ends_although_its_pipe_is_full() -> None:
     with start(0.1) as process:
         assert process.wait(PATIENCE_S) == 0
+
+
+NO_MORE_THREADS = "threading.stack_size(2**60)"
+
+
+@pytest.mark.parametrize(
+    "before",
+    [
+        NO_MORE_THREADS,
+        f"output_of(sys.stdout); {NO_MORE_THREADS}",
+        "output_of(sys.stdout); os.fork() and sys.exit(os.wait()[1])",
+    ],
+    ids=["without threads", "at the limit of threads", "after a fork"],
+)
+def test_last_words_arrive(before: str) -> None:
+    imports = "import os, sys, threading; from nacos_core.system.output import output_of"
+    program = f"{imports}; {before}; output_of(sys.stdout).write_line('last words')"
+    assert subprocess.check_output([sys.executable, "-c", program], timeout=PATIENCE_S) == b"last words\n"
 
 
 def test_program_goes_on_after_its_reader_has_gone() -> None:

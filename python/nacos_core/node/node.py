@@ -321,6 +321,8 @@ class Node(NodeParts, Visited, WithClient):
                 await self._runtime.run_in_thread(self._log.sync, abandon_on_cancel=True)
             except LogFull as error:
                 _logger.warning("unconfirmed writes are lost: %s", error)
+            except RuntimeError as error:  # no memory for a thread, which must not hide the reason for the stop
+                _logger.warning("the last sync of the log has not run, so unconfirmed writes may be lost: %s", error)
 
     def _stop_writes(self) -> None:
         self._raft.stop()

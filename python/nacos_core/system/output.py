@@ -19,7 +19,10 @@ EXIT_SECONDS: Final = 10.0
 
 
 class Output:
-    """A stream that a thread writes to. A file is written at once, so it has all lines even after a kill."""
+    """A stream that a thread writes to. A file is written at once, so it has all lines even after a kill.
+
+    The thread starts at once and stays. A program that ends for lack of memory could not start one for its last line.
+    """
 
     def __init__(self, stream: TextIO) -> None:
         self.describe_loss: Callable[[int], str] = "dropped {} lines".format
@@ -32,10 +35,13 @@ class Output:
         self._characters_count = 0
         self._dropped_count = 0
         self._is_writing = False
+        self._thread: threading.Thread | None = None
+        if self._has_reader:
+            self._ensure_thread()
 
     def write_line(self, line: str) -> None:
         """Write a line, or queue it. Any thread may call this."""
-        if not self._has_reader:
+        if not (self._has_reader and self._ensure_thread()):
             self._write(line)
             return
         with self._changed:
@@ -44,25 +50,32 @@ class Output:
             while self._characters_count > WAITING_CHARACTERS_MAX and len(self._waiting) > 1:
                 self._characters_count -= len(self._waiting.popleft())
                 self._dropped_count += 1
-            if not self._is_writing:
-                with suppress(RuntimeError):  # no thread can start now: the next line tries again
-                    threading.Thread(target=self._write_waiting, name="output", daemon=True).start()
-                    self._is_writing = True
+            self._is_writing = True
+            self._changed.notify_all()
 
     def flush(self) -> None:
         """Wait up to ``EXIT_SECONDS`` until all lines are written."""
         with self._changed:
             self._changed.wait_for(lambda: not self._is_writing, EXIT_SECONDS)
 
+    def _ensure_thread(self) -> bool:
+        """Return False if no thread can start. The child of a fork needs a new one."""
+        with self._changed:
+            if self._thread is None or not self._thread.is_alive():
+                self._thread = threading.Thread(target=self._write_waiting, name="output", daemon=True)
+                with suppress(RuntimeError):
+                    self._thread.start()
+            return self._thread.is_alive()
+
     def _write_waiting(self) -> None:
         while True:
             with self._changed:
-                lines, dropped_count = self._waiting, self._dropped_count
-                self._waiting, self._characters_count, self._dropped_count = deque(), 0, 0
-                if not lines:
+                while not self._waiting:
                     self._is_writing = False
                     self._changed.notify_all()
-                    return
+                    self._changed.wait()
+                lines, dropped_count = self._waiting, self._dropped_count
+                self._waiting, self._characters_count, self._dropped_count = deque(), 0, 0
             if dropped_count:
                 lines.appendleft(self.describe_loss(dropped_count))
             with suppress(OSError):

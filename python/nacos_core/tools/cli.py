@@ -82,6 +82,7 @@ def _start(companion: Companion | None, flags: dict[str, object]) -> int:
         chosen = settings.load(flags, os.environ)
         log_format = chosen.log_format
         log_to_stderr(chosen.log_level, chosen.log_format)
+        output_of(sys.stdout)  # now, so that the load of the data counts the stack of its thread
         return_large_buffers()
         sys.setswitchinterval(limits.SWITCH_SECONDS)
         return _run(chosen, companion)

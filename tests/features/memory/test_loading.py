@@ -14,7 +14,10 @@ from nacos_core.errors import DataTooLarge
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.backup.tasks import Backups
+from nacos_core.node import run_node
+from nacos_core.node.runtime import Runtime
 from nacos_core.replication.stream import PIECE_BYTES, Stream
+from nacos_core.settings import Settings
 from nacos_core.system import resources
 from nacos_core.system.memory import MIB
 
@@ -107,3 +110,21 @@ async def test_no_entry_is_applied_if_the_snapshot_has_taken_the_room(tmp_path, 
     with pytest.raises(DataTooLarge, match="needs about 14 MiB"):
         async with open_node(port=None, data=tmp_path):
             pass
+
+
+async def test_stop_without_room_for_a_thread_keeps_its_reason(tmp_path: Path, caplog) -> None:
+    async def run_in_thread(function, *arguments, **options):
+        if is_full:
+            raise RuntimeError("can't start new thread")
+        return await Runtime().run_in_thread(function, *arguments, **options)
+
+    async def run_until_full() -> None:
+        nonlocal is_full
+        async with run_node(Settings(port=None, data=tmp_path), runtime=Runtime(run_in_thread=run_in_thread)):
+            is_full = True
+            raise DataTooLarge("the reason")
+
+    is_full = False
+    with pytest.raises(DataTooLarge, match="the reason"):
+        await run_until_full()
+    assert "the last sync of the log has not run" in caplog.text
