@@ -115,12 +115,18 @@ def test_confirmed_write_that_was_not_stored_is_repeated(client, monkeypatch):
 
 
 def test_endless_conflicts_end_with_an_error(nacos, client, monkeypatch):
-    monkeypatch.setattr(local_keys, "_PAUSE_SECONDS", 0)
+    monkeypatch.setattr(local_keys, "_PAUSE_SECONDS_MAX", 0)
     with nacos.connect() as other:
         interfere(monkeypatch, lambda number: other.config.publish(NAME, f"theirs: {number}", type="yaml"), 100)
         with pytest.raises(nacos_core.CasMismatch, match="10 attempts"):
             client.keys.set(NAME, "db.pool", 30)
     assert read(client) == "theirs: 9"
+
+
+@pytest.mark.parametrize(("spent_s", "longest_s"), [(0, 0.1), (2, 2.1), (60, 5)])
+def test_pause_after_a_conflict_follows_the_time_spent(spent_s, longest_s):
+    pauses_s = [local_keys._choose_pause(spent_s) for _ in range(100)]
+    assert min(pauses_s) < longest_s / 2 < max(pauses_s) <= longest_s
 
 
 def test_removed_configuration_is_not_created_again(nacos, client, monkeypatch):

@@ -32,7 +32,7 @@ from nacos_core.results.keys import ConfigKey, KeyEdit, KeysChanged
 
 ATTEMPTS_COUNT_MAX: Final = 10
 _PAUSE_SECONDS: Final = 0.1
-"""The longest pause after the first conflict. It grows with each further one."""
+_PAUSE_SECONDS_MAX: Final = 5.0
 
 
 class LocalKeys:
@@ -59,9 +59,10 @@ class LocalKeys:
         check_edits(edits)
         self._kind = await self._remote.admin.identify()
         await self._require_condition(self._kind)
-        chance = random.Random()
+        began_at = anyio.current_time()
         for number in range(ATTEMPTS_COUNT_MAX):
-            await anyio.sleep(chance.uniform(0, number * _PAUSE_SECONDS))  # so that two writers do not meet again
+            if number:
+                await anyio.sleep(_choose_pause(anyio.current_time() - began_at))
             with suppress(CasMismatch):
                 return await self._attempt(edits, terms, is_dry_run=is_dry_run)
         attempts = f"each of {ATTEMPTS_COUNT_MAX} attempts"
@@ -143,6 +144,11 @@ class LocalKeys:
             contents, name = (before.stored.content, edited.content.stored.content), self._data_id
             difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
         return KeysChanged("", "checked", changes, difference, edited.warnings)
+
+
+def _choose_pause(spent_seconds: float) -> float:
+    """Return a random pause after a conflict. It follows the time spent, because a slow server slows all writers."""
+    return random.Random().uniform(0, min(_PAUSE_SECONDS + spent_seconds, _PAUSE_SECONDS_MAX))
 
 
 def _checks_over_http(kind: str) -> bool:
