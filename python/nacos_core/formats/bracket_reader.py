@@ -17,10 +17,10 @@ TABLE_ITEM: Final = "table item"
 """The tags of the headers ``[a.b]`` and ``[[a.b]]``. They are keys of the root, and lists of their names."""
 
 _TOKEN_STEPS_COUNT: Final = 4
-_STRING: Final = r'"(?:[^"\\\x00-\x1f]++|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})*+"'
+_STRING: Final = r'"(?>[^"\\\x00-\x1f]++|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})*+"'
 _NUMBER: Final = r"-?(?:0|[1-9][0-9]*+)(?:\.[0-9]++)?(?:[eE][-+]?[0-9]++)?"
-_ANY_STRING: Final = r"\"(?:[^\"\\\r\n]++|\\.)*+\"|'[^'\r\n]*+'"
-_LONG_STRING: Final = r"\"\"\"(?:[^\"\\]++|\\[\s\S]|\"(?!\"\"(?!\")))*+\"\"\"|'''(?:[^']++|'(?!''(?!')))*+'''"
+_ANY_STRING: Final = r"\"(?>[^\"\\\r\n]++|\\.)*+\"|'[^'\r\n]*+'"
+_LONG_STRING: Final = r"\"\"\"(?>[^\"\\]++|\\[\s\S]|\"(?!\"\"(?!\")))*+\"\"\"|'''(?>[^']++|'(?!''(?!')))*+'''"
 _ANY_LITERAL: Final = r"[+-]?(?:\d[\w.:+-]*+(?: \d\d:[\w.:+-]++)?|inf|nan)|true|false|null"
 _dot = re.compile(r"[ \t]*+\.[ \t]*+")
 
@@ -44,12 +44,12 @@ _GRAMMARS: Final = {
     Tolerance.NONE: _STRICT,
     Tolerance.OTHER_PARSERS: _STRICT,
     Tolerance.SOURCE_FILES: _Grammar(
-        gap=re.compile(r"(?:\s++|//[^\r\n]*+|/\*(?s:.*?)\*/)*+"),
+        gap=re.compile(r"(?>\s++|//[^\r\n]*+|/\*(?s:.*?)\*/)*+"),
         key=re.compile(rf"{_STRING}|{_NUMBER}"),  # a number stands for a reference of a template
         scalar=re.compile(rf"{_STRING}|{_NUMBER}|true|false|null|NaN|-?Infinity"),
     ),
     Tolerance.ANY: _Grammar(
-        gap=re.compile(r"(?:[\s\ufeff]++|(?:#|//).*+|/\*(?s:.*?)\*/)*+"),
+        gap=re.compile(r"(?>[\s\ufeff]++|(?:#|//).*+|/\*(?s:.*?)\*/)*+"),
         key=re.compile(rf"{_ANY_STRING}|[\w$-]++"),
         scalar=re.compile(rf"{_LONG_STRING}|{_ANY_STRING}|{_ANY_LITERAL}"),
         separators=":=",

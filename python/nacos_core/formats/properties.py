@@ -9,17 +9,17 @@ from nacos_core.formats.tree import Tolerance
 _CONTINUATION: Final = r"\\(?:\r\n|\r|\n|\Z)[^\S\r\n]*+"
 _ESCAPED: Final = r"\\[^\r\n]"
 _LINE: Final = (
-    r"(?:\Z|(?P<comments>[#!][^\r\n]*+(?:\s++[#!][^\r\n]*+)*+)"
-    rf"|(?P<name>(?:[^\\=: \t\f\r\n]++|{_ESCAPED}|{_CONTINUATION})*+)"
-    rf"(?:[ \t\f]|{_CONTINUATION})*+(?P<separator>[=:]?)[ \t\f]*+"
-    rf"(?P<value>(?:[^\\\r\n]++|{_ESCAPED}|{_CONTINUATION})*+))"
+    r"(?:\Z|(?P<comments>[#!][^\r\n]*+(?>\s++[#!][^\r\n]*+)*+)"
+    rf"|(?P<name>(?>[^\\=: \t\f\r\n]++|{_ESCAPED}|{_CONTINUATION})*+)"
+    rf"(?>[ \t\f]|{_CONTINUATION})*+(?P<separator>[=:]?)[ \t\f]*+"
+    rf"(?P<value>(?>[^\\\r\n]++|{_ESCAPED}|{_CONTINUATION})*+))"
 )
 _next_line = re.compile(rf"\s*+{_LINE}")
 _next_lenient_line = re.compile(rf"[\s\ufeff]*+{_LINE}")
 """Files that were joined have byte order marks before their lines."""
 _continuation = re.compile(rf"({_ESCAPED})|{_CONTINUATION}")
 _line_end = re.compile(r"\r\n|\r|\n")
-_item = re.compile(r"(?!\Z)[ \t\f]*((?:\\.|[^\\,])*+),?", re.DOTALL)
+_item = re.compile(r"(?!\Z)[ \t\f]*((?>\\.|[^\\,])*+),?", re.DOTALL)
 _escape = re.compile(r"\\(u[0-9a-fA-F]{4}|.)")
 _CONTROLS: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 

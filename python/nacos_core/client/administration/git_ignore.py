@@ -22,7 +22,7 @@ _CLASSES: Final = {
 }
 _FLAGS: Final = re.DOTALL | (re.IGNORECASE if PLATFORM.has_windows_names else re.NOFLAG)
 """Git sets ``core.ignoreCase`` on Windows."""
-_split_pattern = re.compile(r"(?<![^/])\*{2,}(?:/|\Z)|\*+|\[[!^]?+\]?+(?:\[:\w+:\]|\\.|[^\]])*+\]|\\.|.").findall
+_split_pattern = re.compile(r"(?<![^/])\*{2,}(?:/|\Z)|\*+|\[[!^]?+\]?+(?>\[:\w+:\]|\\.|[^\]])*+\]|\\.|.").findall
 _split_set = re.compile(r"\[:(\w+):\]|(\\?.)(?:-(\\?.))?").findall
 _find_pattern = re.compile(r"(?:\\.|[^ ]| +(?=[^ ]))*").match
 """Spaces at the end count only after a backslash."""

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 STEPS_COUNT_MAX: Final = 100
 """The levels of the name of one property."""
 
-_PART: Final = re.compile(r"\[((?:[^\[\]]|\[[^\[\]]*+\])*+)\]|([^.\[]++|\[[^.]*+)")
+_PART: Final = re.compile(r"\[((?>[^\[\]]|\[[^\[\]]*+\])*+)\]|([^.\[]++|\[[^.]*+)")
 _NOT_ALPHANUMERIC: Final = re.compile(r"[\W_]+")
 
 

@@ -13,7 +13,7 @@ DEPTH_MAX: Final = 50
 CHARACTERS_MAX: Final = 16 * 1024 * 1024
 """Of all resolved texts together. A few lines that refer to each other can double a text again and again."""
 
-_CANONICAL: Final = re.compile(r"(?:[a-z0-9][a-z0-9-]*+|\[[^\]]*+\])(?:\.[a-z0-9][a-z0-9-]*+|\[[^\]]*+\])*+")
+_CANONICAL: Final = re.compile(r"(?:[a-z0-9][a-z0-9-]*+|\[[^\]]*+\])(?>\.[a-z0-9][a-z0-9-]*+|\[[^\]]*+\])*+")
 """Only such a name also finds the other spellings of a property."""
 _BRACE: Final = re.compile(r"[{}]")
 _SEPARATOR: Final = re.compile(r"(?<!\\):|(?<!\\)\$\{")

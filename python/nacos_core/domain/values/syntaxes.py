@@ -61,7 +61,7 @@ def _head(stops: str) -> str:
 
 
 _KEY: Final = r"[\w.-]++"
-_PHRASE: Final = r"[A-Za-z][\w.]*+(?: [A-Za-z]\w*+){0,3}+ *+"
+_PHRASE: Final = r"[A-Za-z][\w.]*+(?> [A-Za-z]\w*+){0,3}+ *+"
 """A key of a connection string, such as ``User ID``."""
 _UNQUOTED: Final = r"(?![\"'{])"
 _CONTROL: Final = r"[\0-\x1f\x7f-\x9f\u2028\u2029]"
@@ -74,13 +74,13 @@ _NOT_IN_URL: Final = r"[^A-Za-z0-9_.~!*()$=%-]|%(?![0-9A-Fa-f]{2})"
 _ENCODE: Final = "add `| url` to the reference, which encodes the text"
 _USER: Final = r"://(?:[^\s/@:\0]*+:)?" + _head(r"\s/@;?") + r"[^\s/?]*?@(?!tcp\(|unix\()"
 _GO_HOST: Final = r"@(?:tcp|unix)\("
-_USER_FIELD: Final = r"[^\s@]*+(?=@(?:(?!://)[^\s@?])*+(?!@))"
+_USER_FIELD: Final = r"[^\s@]*+(?=@(?>(?!://)[^\s@?])*+(?!@))"
 _QUERY: Final = rf"\?(?:[^\s?\0]*&)?{_KEY}=" + _head(r"\s&")
 _OPENING: Final = rf"(?:[=:]\s*+|(?:\A|\s)--?{_KEY}\s*+|\A\s*+{_KEY}\s++)"
 """The text before the quote of a quoted field."""
 _LINE_START: Final = r"\A[\s#;/!-]*+(?:export\s++)?\"?[\w.\[\]-]++\"?"
 _SETTING: Final = rf"{_LINE_START}\s*+(?:=|:\s)\s*+(?![\"'])" + _head("")
-_OUTSIDE_QUOTES: Final = r"\A(?:[^\"'\0]++|\"[^\"\0]*+\"|'[^'\0]*+')*+\0"
+_OUTSIDE_QUOTES: Final = r"\A(?>[^\"'\0]++|\"[^\"\0]*+\"|'[^'\0]*+')*+\0"
 _OPTION: Final = rf"--?[A-Za-z][\w.-]*+=(?![\"']){_WORD}"
 
 URL_USER: Final = Syntax("the user or password of a URL", _USER, _USER_FIELD, _NOT_IN_URL, _ENCODE)
@@ -95,7 +95,7 @@ SETTINGS: Final = (
     Syntax(
         "a line that the server cannot quote",
         _SETTING,
-        r"(?:\s*+\S)*+",
+        r"(?>\s*+\S)*+",
         r"[#;\"'`\\$]|\A\s|\s\Z",
         "avoid # ; $ \\, quotes and spaces at its ends, or give the content its type, such as env or yaml",
         Trait.LINE,
@@ -107,7 +107,7 @@ SETTINGS: Final = (
 SYNTAXES: Final = (
     Syntax(
         "the default of a placeholder",
-        r"\$\{[\w.\[\]-]++:-?(?P<head>(?:[^{}\0]|\{[^{}\0]*+\})*+)\0",
+        r"\$\{[\w.\[\]-]++:-?(?P<head>(?>[^{}\0]|\{[^{}\0]*+\})*+)\0",
         r"[^{}]*+(?=\})",
         r"[{}]|\\(?::|\Z)",
         "avoid braces, and a backslash before a colon or at its end",
@@ -137,7 +137,7 @@ SYNTAXES: Final = (
         "a connection string",
         rf"(?:[=:][^;\0]*+;\s*+|(?:\A|[=:\"'>]\s*+)(?={_PHRASE}=[^;]*+;\s*+{_PHRASE}=)){_PHRASE}=\s*+{_UNQUOTED}"
         + _head(";"),
-        rf"(?:\s*+[^;\s]++)*+(?=\s*+;\s*+{_PHRASE}=|[;\s]*+\Z)",
+        rf"(?>\s*+[^;\s]++)*+(?=\s*+;\s*+{_PHRASE}=|[;\s]*+\Z)",
         rf"[;{{]|\A[\"'=]|[\"']\Z|{_EDGES}",
         "avoid ; and {, a first =, and quotes or spaces at its ends",
     ),

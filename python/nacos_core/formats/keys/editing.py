@@ -18,7 +18,7 @@ from nacos_core.results.keys import KeyEdit
 
 _SIMILARITY_MIN: Final = 0.8
 _COMPARED_COUNT_MAX: Final = 5000
-_is_new_name = re.compile(r"[^\s.\[\]]++(?:\.[^\s.\[\]]++|\[[^\[\]]++])*+").fullmatch
+_is_new_name = re.compile(r"[^\s.\[\]]++(?>\.[^\s.\[\]]++|\[[^\[\]]++])*+").fullmatch
 _digits = re.compile(r"\d++")
 
 

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 _SECTIONS_COUNT_MAX: Final = 32
 _CONDITIONS: Final = ("spring.profiles", "spring.config.activate.onprofile", "spring.config.activate.oncloudplatform")
-_level = re.compile(r"(?:[^.\[]++|\[[^\]]*+]?)++")
+_level = re.compile(r"(?>[^.\[]++|\[[^\]]*+]?)++")
 _index = re.compile(r"\[\d*]")
 
 

@@ -12,8 +12,8 @@ _PROPERTY_ESCAPES: Final = {"\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t",
 _needs_escape = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")
 """The characters that JSON allows as they are, but YAML refuses or takes for line breaks."""
 _is_bare = re.compile(
-    r"(?:[^\W\d]|/)(?:[\w./=&+%@$~;()-]| (?=\w)|:(?=[\w/]))*+"  # a word, a path or a URL, but no syntax of YAML
-    r"|[0-9]++[A-Za-z]++|[0-9]++(?:\.[0-9]++){2,}+"  # such as 30s and 10.0.0.1, which no parser takes for numbers
+    r"(?:[^\W\d]|/)(?>[\w./=&+%@$~;()-]| (?=\w)|:(?=[\w/]))*+"  # a word, a path or a URL, but no syntax of YAML
+    r"|[0-9]++[A-Za-z]++|[0-9]++(?>\.[0-9]++){2,}+"  # such as 30s and 10.0.0.1, which no parser takes for numbers
 ).fullmatch
 _is_switch = re.compile(r"y|n|yes|no|on|off|true|false|null", re.IGNORECASE).fullmatch
 """Parsers for Go and Ruby know more spellings than Spring."""

@@ -9,7 +9,7 @@ from nacos_core.formats.masking.leaf import Leaf, read_comment, read_key, requir
 from nacos_core.formats.masking.secret_names import Path
 from nacos_core.formats.tree import Node, Tolerance
 
-_comments = re.compile(r"((?:#|//).*+(?:\s++(?:#|//).*+)*+)|/\*((?s:.*?))\*/")
+_comments = re.compile(r"((?:#|//).*+(?>\s++(?:#|//).*+)*+)|/\*((?s:.*?))\*/")
 
 
 def read_json_leaves(text: str, root: Path) -> list[Leaf]:

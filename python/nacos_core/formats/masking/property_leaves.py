@@ -15,7 +15,7 @@ from nacos_core.formats.masking.secret_names import Path
 from nacos_core.formats.properties import Entry
 from nacos_core.formats.tree import Tolerance
 
-_is_ordinary_key = re.compile(r"(?![\[-])(?:[\w.\-\[\]/*@$]++|\\[^\r\n])++").fullmatch
+_is_ordinary_key = re.compile(r"(?![\[-])(?>[\w.\-\[\]/*@$]++|\\[^\r\n])++").fullmatch
 _is_unfinished = re.compile(r"(\"\"\"|'''|[\"'`])(?!.*\1)|\"\"\"(?!.*\"\"\")|\[[^\]]*+\Z|\{[^}]*+\Z|<<", re.S).match
 _is_url_or_alias = re.compile(r"//|\*\w").match
 _is_block_start = re.compile(r"(?:[&!]\S*+\s*+)?(?:[|>][-+\d]*+\s*+)?(?:#.*+)?").fullmatch

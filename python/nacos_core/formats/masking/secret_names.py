@@ -78,20 +78,20 @@ _is_value_word = re.compile(r"values?|default(?:[-_]?value)?", re.I).fullmatch
 
 _is_no_secret = re.compile(
     r"|\"\"|''|(?i:true|false|yes|no|on|off|null)|~|Bearer|\{\{ ?\.[\w.]++ ?\}\}"
-    r"|\$?\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$?\$[A-Z]++(?:_[A-Z\d]++)++|@[a-z]++(?:\.[a-z][\w-]*+)++@"
-    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|(?:/[a-z][a-zA-Z_-]*+){2,}+"
+    r"|\$?\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$?\$[A-Z]++(?>_[A-Z\d]++)++|@[a-z]++(?>\.[a-z][\w-]*+)++@"
+    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|(?>/[a-z][a-zA-Z_-]*+){2,}+"
 ).fullmatch
 """Empty texts and switches, placeholders, and paths."""
 _is_plain = re.compile(
-    r"-?\d{1,4}(?:\.\d{1,2})?(?:ms|[smhd])?|(?:https?://|\$\{[\w.-]++\}/)\S*+|\.{0,2}(?:/[a-z*][\w.*-]*+)++/?"
-    r"|(?:[a-z]++\.){2,}+[A-Za-z]++|X(?:-[A-Z][A-Za-z]*+)++"
+    r"-?\d{1,4}(?:\.\d{1,2})?(?:ms|[smhd])?|(?:https?://|\$\{[\w.-]++\}/)\S*+|\.{0,2}(?>/[a-z*][\w.*-]*+)++/?"
+    r"|(?>[a-z]++\.){2,}+[A-Za-z]++|X(?>-[A-Z][A-Za-z]*+)++"
 ).fullmatch
-_is_name = re.compile(r"[a-z][a-zA-Z_-]*+(?:[.:][a-zA-Z_-]*+)++").fullmatch
+_is_name = re.compile(r"[a-z][a-zA-Z_-]*+(?>[.:][a-zA-Z_-]*+)++").fullmatch
 _token = re.compile(r"[A-Za-z\d+/_=-]{16,}+")
 _run = re.compile(r"[A-Za-z\d]{16,}+")
 _has_hex = re.compile(r"[\da-f]{32}|[\dA-F]{32}").search
 _public_block = re.compile(
-    r"-----BEGIN ((?:[A-Z]{1,9} )?(?:CERTIFICATE|PUBLIC KEY))-----(?:[A-Za-z\d+/=\s]++|\\[\\nr\r\n])*+-----END \1-----"
+    r"-----BEGIN ((?:[A-Z]{1,9} )?(?:CERTIFICATE|PUBLIC KEY))-----(?>[A-Za-z\d+/=\s]++|\\[\\nr\r\n])*+-----END \1-----"
     r"|PublicKeyToken=[\da-fA-F]{16}\b"
 )
 _issued = re.compile(

@@ -25,10 +25,10 @@ _WORDS: Final = (*SECRET_WORDS, "key", "auth", "identity", "sig(?<=[?&]sig)(?==)
 _NAME_REST: Final = r"[\w.\-\[\]\\]*+"
 _SEPARATOR: Final = r"(?::=|=>|[:=\uff1a])[ \t]*+"
 _QUOTED: Final = (
-    r'"""(?:[^"\\]++|\\.?|"(?!""))*+(?:"{3,5}|\Z)'
-    r"|'''(?:[^']++|'(?!''))*+(?:'{3,5}|\Z)"
-    r'|"(?:[^"\\]++|\\.?)*+(?:"|\Z)'
-    r"|'(?:[^']++|'')*+(?:'|\Z)"
+    r'"""(?>[^"\\]++|\\.?|"(?!""))*+(?:"{3,5}|\Z)'
+    r"|'''(?>[^']++|'(?!''))*+(?:'{3,5}|\Z)"
+    r'|"(?>[^"\\]++|\\.?)*+(?:"|\Z)'
+    r"|'(?>[^']++|'')*+(?:'|\Z)"
 )
 _PAIR_DISTANCE_CHARACTERS: Final = 500
 """Distance within which a ``value`` belongs to ``name: password``."""
@@ -42,10 +42,10 @@ _name_start = re.compile(r"(?<![\w.-])[\w.-]*+\Z")
 _escape = re.compile(r"\\u([0-9a-fA-F]{4})")
 _quoted = re.compile(_QUOTED, re.S)
 _bracket = re.compile(rf"{_QUOTED}|(?<=\s)(?:#|//)[^\n]*+|[\[\]{{}}]", re.S)
-_rest_of_line = re.compile(r"(?:[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
-_next_line = re.compile(r"(?:[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
+_rest_of_line = re.compile(r"(?>[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
+_next_line = re.compile(r"(?>[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
 _line_key = re.compile(
-    r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?:[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a<{,]*+)"
+    r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?>[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a<{,]*+)"
 )
 _table = re.compile(r"^[ \t\ufeff]*+\[([^\n=,#;]*+)(?:[#;].*+)?$", re.M)
 _assignment = re.compile(r"^[ \t]*+(?:[\w.\-]++[ \t]*+=[ \t]*+(?=[^\s=])|(?=\S))", re.M)
@@ -64,9 +64,9 @@ _short_option = re.compile(
     r"|curl\s[^\n;|&]{0,200}?(?<=\s)(?:-u|--user)\s*+[\"']?[\w.@-]{0,99}+:)(\"[^\"]*+\"|'[^']*+'|\S++)"
 )
 _bearer = re.compile(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
-_closed = re.compile(r"([\"'`])(?:(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
+_closed = re.compile(r"([\"'`])(?>(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
 _closed_assignment = re.compile(r"=[ \t]*+\"[^\"\\\r\n]*+\"[ \t]*+(?![^\r\n])")
-_variable_in_command = re.compile(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?:_[A-Z\d]++)++)\1(?=\s++[-|&])")
+_variable_in_command = re.compile(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?>_[A-Z\d]++)++)\1(?=\s++[-|&])")
 _reference = re.compile(
     r"(?:\$\{[\w.-]++:-?|\\?[\"']|\{)?1_{5}\w*+(?:\\?[\"']|\})?"
     r"(?= *+[;,](?:\s*+[\w .-]++=|\s*+\Z|\s*+[\"'\r\n])|[ \t]++(?:-|\w++=))"
@@ -81,8 +81,8 @@ _after_item = re.compile(r"[ \t]*+[,:=.#/\]}\r\n]")
 _flow_key = re.compile(r"[{\[,]\s*+[\w .-]*+\Z")
 _flow_value = re.compile(r"[^,}]*+")
 _query_key = re.compile(r"[?&][\w.-]*+\Z")
-_query_value = re.compile(r"(?:[^&\r\n]++|&(?![\w;]++=))*+")
-_default = re.compile(r"(?:-|\?[^{}\r\n]*+)?+([^{}\r\n]*+)(?=\})")
+_query_value = re.compile(r"(?>[^&\r\n]++|&(?![\w;]++=))*+")
+_default = re.compile(r"(?>-|\?[^{}\r\n]*+)?+([^{}\r\n]*+)(?=\})")
 """After ``${NAME:``. Shells write ``:-`` before a default, and ``:?`` before a message."""
 _indent = re.compile(r"[ \t]*+")
 _blank = re.compile(r"\s*+")
@@ -90,9 +90,9 @@ _pair_name = re.compile(r"(?:name|key)[\"']?\s*+[:=>]\s*+(?:[\"']|<!\[CDATA\[)?(
 _pair_value = re.compile(rf"(?<![\w/])value(?:>|[\"']?[ \t]*+{_SEPARATOR})", re.I)
 _anchor = re.compile(r"(?<![^\s\[{,])&[\w-]++[ \t]*+")
 _alias = re.compile(r"(?<![^\s\[{,])\*[\w-]")
-_tag = re.compile(r"<(/?)([\w:.-]++)((?:[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
+_tag = re.compile(r"<(/?)([\w:.-]++)((?>[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
 _tag_or_text = re.compile(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
-_url = re.compile(r":(?://|\\/\\/)((?:\\\r?\n[ \t]*+|(?!,[a-z]{1,16}://)\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
+_url = re.compile(r":(?://|\\/\\/)((?>\\\r?\n[ \t]*+|(?!,[a-z]{1,16}://)\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
 _tag_or_folder = re.compile(r":[\w/]")
 _after_service = re.compile(r"(?:(?<=-auth)|(?<=identity)):(?:\d{2,5}+|latest|dev|v?\d++\.[\w.-]++)(?![^\s/\"',])")
 _host = re.compile(r"@(?!sha\d)[\w.-]++:\d")

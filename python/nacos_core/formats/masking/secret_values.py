@@ -25,7 +25,7 @@ _TRAILER_DISTANCE_CHARACTERS: Final = 80
 
 _is_former_secret = re.compile(r"\A\s*+[!-~]++\Z|(?<![!-~])(?!http)(?=[!-~]{5})[!-/:-~]*+\d").search
 _is_frame = re.compile(
-    r"(?:Bearer|Basic|\$\{[\w.\[\]-]++:-?|\\?[\"']|[\s{};])*+(?:(?<=\s)#(?: [A-Za-z,.!]++){2,}+)?"
+    r"(?>Bearer|Basic|\$\{[\w.\[\]-]++:-?|\\?[\"']|[\s{};])*+(?:(?<=\s)#(?> [A-Za-z,.!]++){2,}+)?"
 ).fullmatch
 """The text around a reference that is no part of a secret: quotes, a placeholder, a comment in words."""
 _lone_word = re.compile(r"\s*+((?=[!-/:-~]*+\d)[!-9;-<>-~]++)\s*+")

@@ -12,8 +12,8 @@ from nacos_core.formats.tree import LENIENT_DEPTH_MAX
 
 _markup = re.compile(
     r"(?P<text>[^<]++)|<!\[CDATA\[(?P<data>.*?)\]\]>|<!--(?P<comment>.*?)-->"
-    r"|<[?!](?P<declaration>[A-Za-z](?:[^>\[]++|\[[^\]]*+\])*+)>|</(?P<closed>[\w:.-]++)\s*+>"
-    r"|<(?P<name>[\w:.-]++)(?P<attributes>(?:\s++[\w:.-]++\s*+=\s*+(?:\"[^\"<]*+\"|'[^'<]*+'))*+)\s*+(?P<empty>/?)>",
+    r"|<[?!](?P<declaration>[A-Za-z](?>[^>\[]++|\[[^\]]*+\])*+)>|</(?P<closed>[\w:.-]++)\s*+>"
+    r"|<(?P<name>[\w:.-]++)(?P<attributes>(?>\s++[\w:.-]++\s*+=\s*+(?:\"[^\"<]*+\"|'[^'<]*+'))*+)\s*+(?P<empty>/?)>",
     re.S,
 )
 _attribute = re.compile(r"([\w:.-]++)\s*+=\s*+(\"[^\"]*+\"|'[^']*+')")

@@ -10,8 +10,8 @@ from nacos_core.formats.masking.secret_names import Path
 from nacos_core.formats.tree import Node
 from nacos_core.formats.yaml_native import read_leniently
 
-_comments = re.compile(r"#[^\r\n]*+(?:\s++#[^\r\n]*+)*+")
-_anchor_and_tag = re.compile(r"(?:(?:&|!!)\S*+\s++(?:#.*+\s++)*+)*+")
+_comments = re.compile(r"#[^\r\n]*+(?>\s++#[^\r\n]*+)*+")
+_anchor_and_tag = re.compile(r"(?>(?:&|!!)\S*+\s++(?>#.*+\s++)*+)*+")
 _block_header = re.compile(r"(?:[|>].*+\s*+)?")
 _is_number = re.compile(r"[-+.]?\d[\d_.:]*+|0x[\da-fA-F_]++").fullmatch
 

@@ -56,7 +56,7 @@ class Statement(NamedTuple):
 def quoted_pattern(quote: str, *, has_backslashes: bool) -> str:
     """Return the regular expression for a text or a name in quotes."""
     inner = rf"[^{quote}\\]++|\\(?s:.)" if has_backslashes else f"[^{quote}]++"
-    return f"{quote}(?:{inner}|{quote}{quote})*+{quote}"
+    return f"{quote}(?>{inner}|{quote}{quote})*+{quote}"
 
 
 _QUOTED: Final = {

@@ -48,7 +48,7 @@ def _pattern(dialect: str, has_backslashes: bool) -> re.Pattern[str]:
         "end": r"\Z",
         "sign": r"::|:=|<=>|<>|!=|<=|>=|\|\||.",
     }
-    skipped = rf"(?:\s+|{comments}" + (")*+" if is_postgresql else r"|#[^\n]*)*+")
+    skipped = rf"(?>\s+|{comments})*+" if is_postgresql else rf"(?>\s+|{comments}|#[^\n]*)*+"
     return re.compile(skipped + "(?:" + "|".join(f"(?P<{kind}>{each})" for kind, each in kinds.items()) + ")")
 
 

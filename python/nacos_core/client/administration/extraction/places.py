@@ -45,11 +45,11 @@ _FIELD_BYTES_MAX: Final = 8192
 """A secret within a longer text."""
 _UNDECODED_URL: Final = re.compile(r"jdbc:(?!mysql|postgresql)")
 """Their drivers may take ``%40`` literally."""
-_lead = re.compile(r"(?:\\?[\"']|&quot;|(?<==)\{|(?<=:)//)?(?:\$\{[\w.\[\]-]++:-?)*+")
+_lead = re.compile(r"(?:\\?[\"']|&quot;|(?<==)\{|(?<=:)//)?(?>\$\{[\w.\[\]-]++:-?)*+")
 """The quote and the placeholders that a span of hiding may have before the secret."""
 _has_placeholder = re.compile(r"\$\{[^{}]*+\}|\{\{[^{}]*+\}\}").search
 _is_block = re.compile(
-    r"\s*+(?:-{4,5} ?BEGIN .*END [A-Z\d ]++-{4,5}|(?:[A-Za-z\d+/]{16,}+\s*+)++[A-Za-z\d+/]*+=*+)\s*+", re.S
+    r"\s*+(?:-{4,5} ?BEGIN .*END [A-Z\d ]++-{4,5}|(?>[A-Za-z\d+/]{16,}+\s*+)++[A-Za-z\d+/]*+=*+)\s*+", re.S
 ).fullmatch
 """A text in PEM or Base64. Hiding finds each of its lines."""
 _end_of_word = re.compile(r"\S{0,300}+")
