@@ -44,6 +44,7 @@ def test_program_ends_although_its_pipe_is_full() -> None:
 
 
 NO_MORE_THREADS = "threading.stack_size(2**60)"
+HOLD_LOCK = "holder = threading.Thread(target=output_of(sys.stdout)._changed.acquire); holder.start(); holder.join()"
 
 
 @pytest.mark.parametrize(
@@ -51,7 +52,7 @@ NO_MORE_THREADS = "threading.stack_size(2**60)"
     [
         NO_MORE_THREADS,
         f"output_of(sys.stdout); {NO_MORE_THREADS}",
-        "output_of(sys.stdout); os.fork() and sys.exit(os.wait()[1])",
+        f"{HOLD_LOCK}; os.fork() and os._exit(os.wait()[1])",
     ],
     ids=["without threads", "at the limit of threads", "after a fork"],
 )

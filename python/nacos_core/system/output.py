@@ -30,18 +30,22 @@ class Output:
         self._has_reader = _has_reader(stream)
         # A thread that is blocked in ``sys.stderr`` would hold a lock which Python needs at its exit.
         self._stream = _open_again(stream) if self._has_reader else stream
+        self._begin()
+
+    def _begin(self) -> None:
+        self._process_id = os.getpid()
         self._changed = threading.Condition()
         self._waiting: deque[str] = deque()
         self._characters_count = 0
         self._dropped_count = 0
         self._is_writing = False
-        self._thread: threading.Thread | None = None
-        if self._has_reader:
-            self._ensure_thread()
+        self._has_thread = self._has_reader and self._start_thread()
 
     def write_line(self, line: str) -> None:
         """Write a line, or queue it. Any thread may call this."""
-        if not (self._has_reader and self._ensure_thread()):
+        if os.getpid() != self._process_id:  # a fork has lost the thread, which may have held the lock
+            self._begin()
+        if not self._has_thread:
             self._write(line)
             return
         with self._changed:
@@ -55,17 +59,17 @@ class Output:
 
     def flush(self) -> None:
         """Wait up to ``EXIT_SECONDS`` until all lines are written."""
+        if os.getpid() != self._process_id:
+            return  # the waiting lines are those of the parent
         with self._changed:
             self._changed.wait_for(lambda: not self._is_writing, EXIT_SECONDS)
 
-    def _ensure_thread(self) -> bool:
-        """Return False if no thread can start. The child of a fork needs a new one."""
-        with self._changed:
-            if self._thread is None or not self._thread.is_alive():
-                self._thread = threading.Thread(target=self._write_waiting, name="output", daemon=True)
-                with suppress(RuntimeError):
-                    self._thread.start()
-            return self._thread.is_alive()
+    def _start_thread(self) -> bool:
+        try:
+            threading.Thread(target=self._write_waiting, name="output", daemon=True).start()
+        except RuntimeError:  # no node runs without threads, so only the reason remains to be written
+            return False
+        return True
 
     def _write_waiting(self) -> None:
         while True:
