@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
 from support.patience import PATIENCE_S
 from support.wire import phrases
@@ -47,8 +49,9 @@ class Fault:
 class Operator:
     """Causes faults and repairs them, with the commands of the manual."""
 
-    def __init__(self, cluster: NamespaceCluster) -> None:
+    def __init__(self, cluster: NamespaceCluster, *, allows_overload: bool = False) -> None:
         self._cluster = cluster
+        self._allows_overload = allows_overload
 
     def spread_clients(self, shift: int = 0) -> None:
         """Give each member a share of the connections. They gather at the member that had no fault for longest."""
@@ -89,7 +92,7 @@ class Operator:
         victim.process.send_signal(signal.SIGCONT)
 
     def write_on_slow_links(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
-        term, end = self._term(), time.monotonic() + seconds
+        term, starvations_count, end = self._term(), self._count_starvations(), time.monotonic() + seconds
         with self._cluster.slowed(SLOW_LINK):
             while time.monotonic() < end:
                 content = str(time.monotonic()).ljust(LARGE_BYTES, "x")
@@ -98,8 +101,15 @@ class Operator:
                     lambda content=content: all(holds(n, "large", content) for n in self._cluster.nodes), 30
                 ):
                     raise BrokenPromise("a large write did not reach all members")
-        if self._term() != term:
+        is_excused = self._allows_overload and self._count_starvations() > starvations_count
+        if self._term() != term and not is_excused:
             raise BrokenPromise("a large write caused an election")
+
+    def _count_starvations(self) -> int:
+        """Count the times that a member got no processor for most of an election timeout."""
+        logged = "".join(node.errors for node in self._cluster.nodes)
+        pauses_ms = re.findall(r"the process did not run for (\d+) ms", logged)
+        return sum(int(each) / 1000 > TIMEOUT_SECONDS_MAX / 2 for each in pauses_ms)
 
     def crash(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
         victim.kill()

@@ -58,12 +58,12 @@ def run(
             cluster.start()
             security.create_user()
             with Applications(cluster, commands, judge, security) as applications:
-                is_recovered = True
+                operator, is_recovered = Operator(cluster, allows_overload=slack_s > 0), True
                 _calm_down(cluster)
                 for fault in faults:
                     if applications.now() >= seconds or not is_recovered:
                         break
-                    is_recovered = _play(fault, cluster, applications, judge)
+                    is_recovered = _play(fault, operator, cluster, applications, judge)
                     if is_recovered:
                         security.log_in()
                 if is_recovered and watch_s:
@@ -78,9 +78,11 @@ def run(
     return not judge.violations(end), judge.report(end)
 
 
-def _play(fault: Fault, cluster: NamespaceCluster, applications: Applications, judge: Judge) -> bool:
+def _play(
+    fault: Fault, operator: Operator, cluster: NamespaceCluster, applications: Applications, judge: Judge
+) -> bool:
     """Cause a fault and repair it. Return whether the cluster has recovered."""
-    operator, began = Operator(cluster), applications.now()
+    began = applications.now()
     victim, peer, description = operator.choose(fault)
     judge.begin_fault(began, description, PAUSE_EXTRA_S if fault.kind == "pause" else 0.0)
     print(f"{time.strftime('%X')} {began:6.1f} s  {description}", flush=True)
