@@ -232,6 +232,13 @@ async def test_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
 
 
 @pytest.mark.thorough
+async def test_finish_upgrade_at_an_older_single_node_is_refused(capsys, monkeypatch) -> None:
+    monkeypatch.setattr("nacos_core.client.administration.cluster.RELEASES", (*RELEASES, "99.0.0"))
+    async with nacos_core.open_cluster(1) as single:
+        assert await run_at(single, "finish-upgrade") == exit_codes.REFUSED
+    assert "restart all members with the new version" in capsys.readouterr().err
+
+
 async def test_finish_upgrade_at_an_older_member_is_refused(
     cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -90,8 +90,8 @@ class Cluster:
         if found.release in RELEASES[:-1]:
             # An older member reports only on the upgrade to its own release, and does not name newer members.
             unfinished = f"the upgrade to {RELEASES[-1]} is not finished, because this member runs {found.release}"
-            if found.is_finished and len(await self._remote.send("GET", f"{_PATH}/node/list")) > 1:
-                raise ServerRefused(f"{unfinished}: upgrade all members first")
+            if found.is_finished:
+                raise ServerRefused(f"{unfinished}: restart all members with the new version first")
             warn(unfinished)
         return await self._upgrades.post(f"{_PATH}/upgrade/finish", Upgrade)
 
