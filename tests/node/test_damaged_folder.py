@@ -99,6 +99,22 @@ async def test_operator_goes_on_after_a_loss_as_the_message_says(machine: Machin
         assert held(node) == NAMES[:-1]
 
 
+@on_machine
+async def test_recovery_is_not_suggested_if_nothing_is_intact(machine: Machine, tmp_path: Path) -> None:
+    first, second = tmp_path / "first", tmp_path / "second"
+    async with machine.run(first) as node:
+        await fill(node)
+    assert run_here(["cluster", "recover", str(first), "--data", str(second)], tmp_path, {}).returncode == 0
+    snapshot = damages.snapshot(second)  # the log of such a folder begins after it
+    aside = snapshot.rename(tmp_path / "aside")
+    with pytest.raises(LogCorrupt, match=r"put it back\. Otherwise restore a backup$"):
+        async with machine.run(second):
+            pytest.fail("it must not start")
+    aside.rename(snapshot)
+    async with machine.run(second) as node:
+        assert held(node) == NAMES
+
+
 @pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "kind",

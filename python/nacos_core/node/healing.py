@@ -38,6 +38,8 @@ FOLDER_DAMAGED: Final = Trouble(
 )
 _INCARNATION_LEAD_MS: Final = 60_000
 """Quick restarts may have moved the lost incarnation ahead of the clock."""
+_NOTHING_INTACT: Final = "No entry can be read"
+"""The words of the log for a damage that leaves nothing for ``cluster recover``."""
 
 
 class Damage(msgspec.Struct, frozen=True):
@@ -122,6 +124,8 @@ def judge_damage(error: LogCorrupt | FolderDamaged, storage: Storage, settings: 
             )
     elif isinstance(error, FolderDamaged):
         remedy = "Move the folder aside: a member then joins with a new id, and a single node needs a backup"
+    elif _NOTHING_INTACT in str(error):
+        remedy = "If a snapshot or another file was deleted or not copied, put it back. Otherwise restore a backup"
     else:
         remedy = (
             f"Acknowledged writes may be lost. `nacos-core cluster recover {folder} --inspect` shows the time of the "
