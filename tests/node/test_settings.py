@@ -96,7 +96,8 @@ def test_service_variables_of_kubernetes_are_ignored() -> None:
 
 def test_unknown_variable_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     of_kubernetes = ("SERVICE_PORT_HTTP", "PORT_8848_TCP_ADDR", "HEADLESS_SERVICE_HOST", "HEADLESS_PORT")
-    for name in ("ADMIN_PASSWORD", "CLUSTER_SECRET", "SERVER", "USERNAME", "PASSWORD", *of_kubernetes):
+    of_clients = ("SERVER", "USERNAME", "PASSWORD", "NEW_PASSWORD", "SOURCE_PASSWORD", "INSTANCE_IP")
+    for name in ("ADMIN_PASSWORD", "CLUSTER_SECRET", *of_clients, *of_kubernetes):
         load({}, {f"NACOS_CORE_{name}": "long enough for a secret"})
     assert caplog.messages == []
     load({}, {"NACOS_CORE_LOGLEVEL": "debug", "NACOS_CORE": "1"})

@@ -29,10 +29,14 @@ _FOR_COMMANDS: Final = (
     "CA_FILE",
     "CERT_FILE",
     "CONTEXT",
+    "INSTANCE_IP",
+    "INSTANCE_PORT",
     "KEY_FILE",
     "NAMESPACE",
+    "NEW_PASSWORD",
     "PASSWORD",
     "SERVER",
+    "SOURCE_PASSWORD",
     "USERNAME",
 )
 """Environment variables of clients, and of the commands that connect to a server."""
