@@ -23,6 +23,9 @@ It also contains the Rust standard library, copyright The Rust Project
 Developers, under the Apache License 2.0 (see LICENSE). Its mathematical
 functions derive from musl, copyright 2005-2020 Rich Felker and others, under
 the MIT License.
+
+The notices of the JavaScript libraries in the web console are in
+the compressed file of licenses in nacos_core/features/console/site.
 """
 
 

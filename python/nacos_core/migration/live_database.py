@@ -34,7 +34,7 @@ def read_database(
     try:
         yield from (_read_mysql if address.kind == MYSQL else _read_postgresql)(address, tables)
     except ImportError as error:
-        raise SettingsError(f"the driver {error.name} is missing: pip install 'nacos-core[migrate]'") from None
+        raise SettingsError(f"the driver {error.name} is missing: install nacos-core[migrate]") from None
 
 
 def _read_mysql(address: DatabaseAddress, tables: Mapping[str, tuple[str, ...]]) -> Iterator[Row]:

@@ -42,7 +42,7 @@ main: Final = Group("tls", "Create certificates for encrypted connections.")
 def init(out: Printer, names: Sequence[str], folder: Path, days: int) -> None:
     """Create an authority, unless the folder has one, and a certificate with its key for each member."""
     if find_spec("cryptography") is None:
-        raise NacosCoreError("this command needs the package cryptography: pip install 'nacos-core[tls]'")
+        raise NacosCoreError("this command needs the package cryptography: install nacos-core[tls]")
     written = [str(path) for path in _issue(names or ["localhost"], folder, days)]
     out.result(written, *written)
 
