@@ -48,13 +48,20 @@ class Windows(Platform):
     end_of_input_keys = "Ctrl-Z and Enter"
 
     def open_private(self, path: str, flags: int) -> int:
-        if flags & os.O_CREAT:
-            try:
-                api.create_private_file(os.fspath(path))
-            except FileExistsError:
-                if flags & os.O_EXCL:
-                    raise
-        return os.open(path, flags & ~os.O_EXCL)
+        if not flags & os.O_CREAT:
+            return os.open(path, flags)
+        try:
+            api.create_private_file(os.fspath(path))
+        except FileExistsError:
+            if flags & os.O_EXCL:
+                raise
+            return os.open(path, flags)
+        try:
+            return os.open(path, flags & ~os.O_EXCL)
+        except OSError:
+            with suppress(OSError):  # callers expect that a failed call has created nothing
+                os.unlink(path)
+            raise
 
     def open_without_waiting(self, path: str, flags: int) -> int:
         return os.open(path, flags)
