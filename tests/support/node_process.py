@@ -57,7 +57,7 @@ class _Output:
         with open(descriptor, "rb") as lines:
             for line in lines:
                 with self._changed:
-                    self.lines.append(line.decode(errors="replace").rstrip("\n"))
+                    self.lines.append(line.decode(errors="replace").rstrip("\r\n"))
                     self._changed.notify_all()
         with self._changed:
             self._has_ended = True

@@ -12,7 +12,12 @@ FORK = {
     "test_forked_process_can_only_use_the_address",
     "test_forked_process_does_not_keep_the_ports_of_a_killed_one",
 }
-NAMES = EXPECT_PATHS_OF_UNIX | FORK
+LOWER_THE_LIMIT_OF_PROCESSOR_TIME = {
+    "test_costly_comparison_is_ended_with_a_reason",
+    "test_work_beyond_the_limits_is_refused_and_the_next_request_is_served",
+}
+POLL_FOR_A_HANG_UP = {"test_one_administrator_stays_and_a_new_password_enables_nacos"}
+NAMES = EXPECT_PATHS_OF_UNIX | FORK | LOWER_THE_LIMIT_OF_PROCESSOR_TIME | POLL_FOR_A_HANG_UP
 
 
 @pytest.hookimpl

@@ -2,6 +2,7 @@
 
 import os
 import shlex
+import sys
 
 import pytest
 
@@ -70,7 +71,7 @@ def test_commands_work_with_a_context(tmp_path, mode, is_console_port):
     environment = {
         "PATH": os.environ["PATH"],
         "HOME": str(tmp_path),
-        "EDITOR": "sh -c 'echo second >$0'",
+        "EDITOR": shlex.join([sys.executable, "-c", "import sys; open(sys.argv[1], 'w').write('second')"]),
         "NACOS_CORE_NEW_PASSWORD": "new",
     }
     password = {} if mode == "off" else {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
