@@ -78,7 +78,9 @@ def run_here(
         given.write(stdin)
         given.seek(0)
         stack.enter_context(chdir(folder))
-        stack.enter_context(patch.dict(os.environ, environment, clear=True))
+        # Without these, OpenSSL cannot start on Windows and in Wine.
+        kept = {name: os.environ[name] for name in ("SYSTEMROOT", "WINEUSERNAME") if name in os.environ}
+        stack.enter_context(patch.dict(os.environ, {**kept, **environment}, clear=True))
         with patch.multiple(sys, stdin=given, stdout=output, stderr=errors):
             code = _run_main(list(arguments))
         for stream in (output, errors):
