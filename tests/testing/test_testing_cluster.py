@@ -105,12 +105,15 @@ def test_repr_lists_running_members(cluster) -> None:
 @pytest.mark.thorough
 def test_cluster_starts_on_other_ports_if_one_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     module = sys.modules["nacos_core.testing.cluster"]
-    settings = [cluster_settings(3, election_timeout_ms=1000) for _ in range(2)]
-    with socket.create_server(("127.0.0.1", settings[0][2].port)):
-        monkeypatch.setattr(module, "cluster_settings", lambda *arguments, **named: settings.pop(0))
-        with nacos_core.testing.cluster(3) as cluster:
-            assert cluster.running == [0, 1, 2]
-    assert settings == []
+    first = [cluster_settings(3, election_timeout_ms=1000)]
+
+    def choose(count: int, **options):
+        return first.pop() if first else cluster_settings(count, **options)
+
+    monkeypatch.setattr(module, "cluster_settings", choose)
+    with socket.create_server(("127.0.0.1", first[0][2].port)), nacos_core.testing.cluster(3) as cluster:
+        assert cluster.running == [0, 1, 2]
+    assert first == []
 
 
 @pytest.mark.thorough
