@@ -29,6 +29,7 @@ IS_LONG = os.environ.get("NACOS_TEST_DURABILITY") == "long"
 ANSWER_WITHIN_S = 4.0
 REST_S = 0.1
 """Pause after a failure."""
+READS_AT_ONCE_COUNT = 32
 _GRPC_FAILURES = (OSError, Closed, GrpcFailure, ProtocolError, AssertionError)
 
 
@@ -80,12 +81,9 @@ class Publishers(Clients):
         wait_published(node, "after-all-others", str(next(self._numbers)))
         with GrpcConnection(node.grpc_port) as connection:
             connection.set_up()
-            return [
-                number
-                for number in list(self.acknowledged)
-                if connection.call("ConfigQueryRequest", phrases.config(f"k{number}")).body.get("content")
-                != _content(number)
-            ]
+            numbers = list(self.acknowledged)
+            batches = (numbers[at : at + READS_AT_ONCE_COUNT] for at in range(0, len(numbers), READS_AT_ONCE_COUNT))
+            return [number for batch in batches for number in _find_missing(connection, batch)]
 
     def _act(self, client: int, node: NodeProcess, rng: random.Random) -> bool:
         if client % 2:
@@ -155,6 +153,11 @@ class Registers(Clients):
 
 def _content(number: int) -> str:
     return f"<{number}>".ljust(number * 7919 % 3000, "x")
+
+
+def _find_missing(connection: GrpcConnection, numbers: list[int]) -> list[int]:
+    calls = {number: connection.start("ConfigQueryRequest", phrases.config(f"k{number}")) for number in numbers}
+    return [number for number, call in calls.items() if connection.finish(call).body.get("content") != _content(number)]
 
 
 def _succeeds(connection: GrpcConnection, call: int) -> bool:
