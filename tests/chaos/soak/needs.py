@@ -84,8 +84,8 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
     )
 
 
-def read_history_bytes(node: NodeProcess) -> float:
-    return _read_gauge(ask(node, "GET", "/metrics").text, "history_bytes")
+def read_history_mib(node: NodeProcess) -> float:
+    return _read_gauge(ask(node, "GET", "/metrics").text, "history_bytes") / MIB
 
 
 def find_growing(samples: Sequence[Sample]) -> list[str]:

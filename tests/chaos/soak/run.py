@@ -13,10 +13,10 @@ from chaos.judge import Judge
 from chaos.run import check_departure, check_writes
 from chaos.security import Security
 from chaos.soak import needs, traffic
-from nacos_core.features.memory.rules import CHATTER_BYTES_MAX
 from support.changes import INSTANCE
-from support.cluster_process import wait_ready
+from support.cluster_process import wait_ready, wait_until
 from support.ordinary_site import make_cluster, start_site
+from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.reviews import User
 from support.webhook_receiver import Receiver
@@ -32,8 +32,18 @@ ROUNDS_PER_MOVE = 3
 ROUNDS_PER_CRASH = 30
 DOWN_S = 5
 FAILED_STEPS_MAX = 20
-BURSTS_MAX = 100
+BURSTS_COUNT = 60
 BURST_WRITES_COUNT = 1000
+OTHER_HISTORY_MIB_MAX = 4
+WITH_CHATTER_LIMIT = """
+import sys
+from nacos_core import cli
+from nacos_core.features.memory import rules
+
+rules.CHATTER_BYTES_MAX = {mib} * rules.MIB
+sys.exit(cli.main(sys.argv[1:]))
+"""
+"""The usual program. At the usual limit, the mix of old records takes longer than a run to settle (chaos.md)."""
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -50,7 +60,7 @@ class Result(NamedTuple):
     samples: list[needs.Sample]
 
 
-def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: str) -> Result:
+def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: str, *, chatter_mib: int) -> Result:
     commands, judge = build_applications(), Judge(BOUNDS_S)
     cluster = make_cluster(folder, *OPTIONS, members_count=3, python=old_python)
     security = Security(cluster, has_auth=True, has_tls=True)
@@ -61,8 +71,8 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
         security.create_user()
         with Applications(cluster, commands, judge, security) as applications:
             run = _Run(site, applications, judge, collector)
-            run.upgrade(new_python)
-            run.fill_history()
+            run.upgrade(new_python, WITH_CHATTER_LIMIT.format(mib=chatter_mib))
+            run.fill_history(chatter_mib)
             run.begin_watch()
             while run.has_time(seconds):
                 next_round_at = time.monotonic() + ROUND_S
@@ -103,7 +113,7 @@ class _Run:
     def has_time(self, seconds: float) -> bool:
         return self._applications.now() < self._began_at + seconds
 
-    def upgrade(self, python: str) -> None:
+    def upgrade(self, python: str, program: str) -> None:
         """Restart the members in turn, and switch on the features whose extras only the new installation has."""
         self._begin_fault("the upgrade")
         checked = {"serviceName": "checked", "ip": "127.0.0.1", "port": self._collector.port, "ephemeral": "false"}
@@ -111,7 +121,7 @@ class _Run:
         for node in self._cluster.nodes:
             self._site.play_day()
             node.stop()
-            node.use(python)
+            node.use(python, program)
             node.arguments += ["--dns-port", str(self._dns_ports[node]), "--console-port", str(free_ports(1)[0])]
             node.arguments += ["--otlp-endpoint", f"http://127.0.0.1:{self._collector.port}"]
             node.launch()
@@ -119,15 +129,17 @@ class _Run:
         self._site.user().do("POST", "/nacos/v3/admin/core/cluster/upgrade/finish")
         self._end_fault()
 
-    def fill_history(self) -> None:
-        """Let a program write until its history gives way. Until then memory grows by design, which hides a leak."""
+    def fill_history(self, chatter_mib: int) -> None:
+        """Let a program fill the history and the log. Until then memory grows by design, which hides a leak."""
         self._announce("the history fills")
-        for _ in range(BURSTS_MAX):
-            if needs.read_history_bytes(self._watched) > CHATTER_BYTES_MAX:
-                return
+        for _ in range(BURSTS_COUNT):
             self._site.chatter(BURST_WRITES_COUNT)
             self._check_deliveries()
-        raise AssertionError("the history has not reached its limit")
+        wait_until(
+            lambda: 0 < needs.read_history_mib(self._watched) - chatter_mib < OTHER_HISTORY_MIB_MAX,
+            PATIENCE_S,
+            lambda: f"the history is not at its limit: {needs.read_history_mib(self._watched):.1f} MiB",
+        )
 
     def begin_watch(self) -> None:
         self._announce("the watch begins")
