@@ -51,6 +51,8 @@ pub struct Removal {
 /// Events of one key, oldest first; shared with frozen copies for snapshots.
 pub(super) type Events = Arc<VecDeque<Event>>;
 
+const NO_EVENTS: &VecDeque<Event> = &VecDeque::new();
+
 /// Index and size of the events of all keys.
 #[derive(Debug)]
 pub(super) struct History {
@@ -263,8 +265,7 @@ impl Configs {
 
     /// Return the events of a key, oldest first.
     pub fn history(&self, key: KeyParts<'_>) -> &VecDeque<Event> {
-        const NONE: &VecDeque<Event> = &VecDeque::new();
-        self.find(key).and_then(|id| self.entries[id].history.as_deref()).unwrap_or(NONE)
+        self.find(key).map_or(NO_EVENTS, |id| self.entries[id].events())
     }
 
     /// Return an event with its key.
@@ -382,6 +383,11 @@ impl Configs {
 }
 
 impl Entry {
+    /// Return its events, oldest first.
+    pub(super) fn events(&self) -> &VecDeque<Event> {
+        self.history.as_deref().unwrap_or(NO_EVENTS)
+    }
+
     /// Return whether the event may be removed: the config does not exist, or at least `keep_count` events are newer.
     fn may_forget(&self, id: u64, keep_count: usize) -> bool {
         let has_newer = |events: &VecDeque<Event>| {

@@ -193,19 +193,23 @@ impl FrozenConfigs {
     pub fn into_pieces(self) -> impl Iterator<Item = Bytes> + Send {
         let mut kept: Vec<_> = self.entries.iter().filter(|(_, entry)| entry.has_data()).collect();
         kept.sort_unstable_by_key(|(_, entry)| entry.key.parts());
-        let mut ids = kept.iter().map(|(id, _)| *id).collect::<Vec<_>>().into_iter();
+        let mut ids = kept.iter().map(|(id, _)| *id).collect::<Vec<_>>().into_iter().peekable();
         let content = if self.is_lasting { Content::PackedConfigs } else { Content::Configs };
         let mut head = content.header().to_vec();
         head.put_u64(self.last_id);
         head.put_u64(self.scanned_to_id);
         head.put_count(ids.len());
+        let mut written_count = 0;
         let next_pieces = move || {
+            ids.peek()?;
             let mut pieces = Pieces::default();
-            encode_entry(&mut pieces, &self.entries[ids.next()?], 0);
             while !pieces.has_enough()
-                && let Some(id) = ids.next()
+                && let Some(&id) = ids.peek()
             {
-                encode_entry(&mut pieces, &self.entries[id], 0);
+                if encode_part(&mut pieces, &self.entries[id], &mut written_count) {
+                    written_count = 0;
+                    ids.next();
+                }
             }
             Some(pieces.finish())
         };
@@ -231,7 +235,7 @@ impl FrozenConfigs {
         let empty = Size { bytes: HEAD_BYTES, items_count: 0 };
         let (mut whole, mut lasting) = (empty, empty);
         for entry in self.kept() {
-            let events_count = entry.history.as_deref().map_or(0, VecDeque::len);
+            let events_count = entry.events().len();
             let grays_count = entry.grays.as_ref().map_or(0, |grays| grays.len());
             let measure = |skipped_count| {
                 let mut counter = Counter::default();
@@ -259,6 +263,26 @@ fn encode_entry(out: &mut impl Write, entry: &Entry, skipped_count: usize) {
     VersionWriter { out, last: None, has_only_md5s: false }.put_entry(entry, skipped_count);
 }
 
+/// Continue an entry after `written_count` events until a piece is complete, and return whether the entry has ended.
+/// The history of a single key can be most of the stored data.
+fn encode_part(out: &mut Pieces, entry: &Entry, written_count: &mut usize) -> bool {
+    let events = entry.events();
+    let mut writer = VersionWriter { out, last: None, has_only_md5s: false };
+    match events.range(..*written_count).next_back() {
+        Some(written) => writer.last = written.change.versions().next_back().map(Arc::as_ref),
+        None => writer.put_head(&entry.key, events.len()),
+    }
+    for event in events.range(*written_count..) {
+        writer.put_event(event);
+        *written_count += 1;
+        if writer.out.has_enough() {
+            return false;
+        }
+    }
+    writer.put_tail(entry);
+    true
+}
+
 /// Writes the versions of one config. A version equal to the previous one is written as a reference.
 struct VersionWriter<'a, W> {
     out: &'a mut W,
@@ -269,36 +293,44 @@ struct VersionWriter<'a, W> {
 
 impl<'a, W: Write> VersionWriter<'a, W> {
     fn put_entry(mut self, entry: &'a Entry, skipped_count: usize) {
-        let Entry { key, history, config, finished, grays, .. } = entry;
+        let events = entry.events().range(skipped_count..);
+        self.put_head(&entry.key, events.len());
+        events.for_each(|event| self.put_event(event));
+        self.put_tail(entry);
+    }
+
+    fn put_head(&mut self, key: &ConfigKey, events_count: usize) {
         for text in [key.namespace(), key.group(), key.name()] {
             self.out.put_bytes(text.as_bytes());
         }
-        self.put_events(history.as_deref(), skipped_count);
+        self.out.put_count(events_count);
+    }
+
+    fn put_tail(&mut self, entry: &'a Entry) {
+        let Entry { config, finished, grays, .. } = entry;
         let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
         self.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
         config.iter().for_each(|config| self.put_current(config, finished.as_deref()));
         grays.iter().for_each(|grays| self.put_grays(grays));
     }
 
-    fn put_events(&mut self, events: Option<&'a VecDeque<Event>>, skipped_count: usize) {
-        self.out.put_count(events.map_or(0, VecDeque::len) - skipped_count);
-        for Event { id, change, gray, message } in events.into_iter().flatten().skip(skipped_count) {
-            self.out.put_u64(*id);
-            let kind = match change {
-                Change::Inserted(_) => INSERTED,
-                Change::Updated(..) => UPDATED,
-                Change::Removed(..) => REMOVED,
-            };
-            let kind = kind + if gray.is_some() { OF_GRAY } else { 0 };
-            self.out.put_u8(kind | if message.is_some() { WITH_MESSAGE } else { 0 });
-            message.iter().for_each(|message| self.out.put_bytes(message.as_bytes()));
-            gray.iter().for_each(|spec| encode_spec(self.out, spec));
-            change.versions().for_each(|version| self.put_old(version));
-            if let Change::Removed(_, by) = change {
-                self.out.put_optional(by.source_user.as_deref());
-                self.out.put_optional(by.source_ip.as_deref());
-                self.out.put_u64(by.stamped_ms);
-            }
+    fn put_event(&mut self, event: &'a Event) {
+        let Event { id, change, gray, message } = event;
+        self.out.put_u64(*id);
+        let kind = match change {
+            Change::Inserted(_) => INSERTED,
+            Change::Updated(..) => UPDATED,
+            Change::Removed(..) => REMOVED,
+        };
+        let kind = kind + if gray.is_some() { OF_GRAY } else { 0 };
+        self.out.put_u8(kind | if message.is_some() { WITH_MESSAGE } else { 0 });
+        message.iter().for_each(|message| self.out.put_bytes(message.as_bytes()));
+        gray.iter().for_each(|spec| encode_spec(self.out, spec));
+        change.versions().for_each(|version| self.put_old(version));
+        if let Change::Removed(_, by) = change {
+            self.out.put_optional(by.source_user.as_deref());
+            self.out.put_optional(by.source_ip.as_deref());
+            self.out.put_u64(by.stamped_ms);
         }
     }
 
@@ -556,6 +588,26 @@ fn decode_attributes(reader: &mut StreamReader<'_>, content: Bytes) -> Result<Co
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::registry::binary_stream::PIECE_BYTES;
+
+    #[test]
+    fn long_history_of_one_key_is_encoded_in_short_pieces() {
+        let mut configs = Configs::new([7; 16]);
+        configs.make_history_last();
+        // A content of 20,000 bytes is shared, which ends a piece at the last event of its key.
+        for (name, count, length) in [("a", 10_000, 100), ("b", 1, 20_000), ("c", 3, 10)] {
+            for number in 0..count {
+                let content = format!("{number:length$}").into();
+                configs.put(("public", "g", name), Config { content, ..Config::default() });
+            }
+        }
+        let (frozen, mut at_once) = (configs.freeze(), Vec::new());
+        frozen.kept().for_each(|entry| encode_entry(&mut at_once, entry, 0));
+        let pieces: Vec<_> = frozen.into_pieces().collect();
+        assert!(at_once.len() > 3 * PIECE_BYTES);
+        assert!(pieces.iter().all(|piece| piece.len() < PIECE_BYTES + 1024));
+        assert!(pieces.concat()[HEAD_BYTES..] == at_once);
+    }
 
     #[test]
     fn restoration_hashes_only_large_versions() {
