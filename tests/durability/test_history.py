@@ -60,7 +60,6 @@ def with_stale_read(history: History) -> History:
     return changed
 
 
-@pytest.mark.timeout(1800)  # the long form waits for a recovery after each of its 56 faults
 def test_history_under_faults_is_linearizable(make_cluster, judge: Judge) -> None:
     cluster, disks = make_cluster(3)
     rng = random.Random(1)
