@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import termios
+import time
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
@@ -143,6 +144,28 @@ def run():
 def test_program_notices_no_difference(run, name):
     situation = (EVERYWHERE | IN_A_SHELL)[name]
     assert observe(situation, run) == observe(situation, [])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
+def test_signals_that_a_slow_witness_gets_as_one_are_not_doubled(run, number):
+    def signal_witness(it, number):
+        children = Path(f"/proc/{it.pid}/task/{it.pid}/children").read_text().split()
+        (witness,) = (each for each in children if "signal-witness" in Path(f"/proc/{each}/cmdline").read_text())
+        os.kill(int(witness), number)
+
+    def send_first(it):
+        signal_witness(it, signal.SIGSTOP)
+        os.killpg(it.pid, number)
+        time.sleep(0.05)  # otherwise `run` might get both as one, too
+
+    def end(it):
+        time.sleep(0.05)
+        signal_witness(it, signal.SIGCONT)
+        END(it)
+
+    situation = ("", RECORD, [send_first, send_to_group(number), end])
+    assert observe(situation, run) == (["ready", str(number), str(number)], 0)
 
 
 @pytest.mark.external

@@ -9,6 +9,7 @@ import subprocess
 from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import ExitStack, suppress
+from math import inf
 from typing import IO, Final
 
 import anyio
@@ -33,6 +34,8 @@ class SignalWitness:
         self._questions: IO[bytes] | None = None
         self._answered = anyio.Event()
         self._seen_at: defaultdict[int, list[float]] = defaultdict(list)
+        """The reports that match no signal of this process yet."""
+        self._last_seen_at: dict[int, float] = {}
 
     async def run(self, numbers: Iterable[int], *, task_status: TaskStatus[None]) -> None:
         """Follow these signals. This process must handle them already, because a shell cannot trap ignored ones."""
@@ -50,23 +53,26 @@ class SignalWitness:
             while line := await _read_line(process.stdout):
                 self._note(line)
 
-    async def has_seen(self, number: int) -> bool:
-        """Return whether the witness shares a signal that this process has just received."""
+    async def has_seen(self, number: int, received_at: float) -> bool:
+        """Return whether the witness shares a signal that this process has received."""
         await anyio.sleep(_SPREAD_SECONDS)
-        since, self._answered = anyio.current_time() - _MATCH_SECONDS, anyio.Event()
+        since, self._answered = received_at - _MATCH_SECONDS, anyio.Event()
         with anyio.move_on_after(_MATCH_SECONDS), suppress(OSError):
             if self._questions and not self._questions.closed:
                 self._questions.write(b"\n")
                 await self._answered.wait()
         recent = [each for each in self._seen_at[number] if each >= since]
         self._seen_at[number] = recent[1:]
-        return bool(recent)
+        # The system merges equal signals until the witness runs, so a report also stands for all earlier ones.
+        return bool(recent) or received_at <= self._last_seen_at.get(number, -inf) + _SPREAD_SECONDS
 
     def _note(self, line: bytes) -> None:
         if line.isspace():
             self._answered.set()
         else:
-            self._seen_at[int(line)].append(anyio.current_time())
+            number, now = int(line), anyio.current_time()
+            self._seen_at[number].append(now)
+            self._last_seen_at[number] = now
 
 
 async def _read_line(pipe: IO[bytes]) -> bytes:

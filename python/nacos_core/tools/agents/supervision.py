@@ -33,6 +33,8 @@ class Supervisor:
         self._process: subprocess.Popen[bytes] | None = None
         self._starting, self._serving, self._draining = (anyio.CancelScope() for _ in range(3))
         self._witness = SignalWitness()
+        self._passing = anyio.Lock()
+        """Keeps the signals in their order."""
         self._ignored = {each for each in signal.valid_signals() if signal.getsignal(each) == signal.SIG_IGN}
         """As under nohup. They are still passed on, because the process may install a handler."""
         self._drain_signals = {*PLATFORM.stop_signals} - self._ignored | {stop_signal}
@@ -47,7 +49,7 @@ class Supervisor:
         PLATFORM.keep_exit_codes()
         with PLATFORM.open_signal_receiver(*PLATFORM.passed_signals) as signals:
             async with open_tasks() as tasks:
-                tasks.start_soon(self._receive, signals)
+                tasks.start_soon(self._receive, signals, tasks)
                 with self._starting:
                     variables = await load()
                     await self._prepare(tasks)
@@ -75,20 +77,26 @@ class Supervisor:
             self._out.note(f"cannot start {program[0]}: {error.strerror}")
             raise Finished(_NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE) from None
 
-    async def _receive(self, signals: AsyncIterator[int]) -> None:
+    async def _receive(self, signals: AsyncIterator[int], tasks: TaskGroup) -> None:
+        """Note each signal at once: the witness needs its time, and the process may end by the same signal."""
         async for number in signals:
-            is_stop, is_repeated = number in self._drain_signals, bool(self._stopped_by)
-            if is_stop:  # before any wait, because the process may end by the same signal
+            is_repeated = bool(self._stopped_by)
+            if number in self._drain_signals:
                 self._stopped_by = number
                 self._starting.cancel()
-            if self._process is None:
-                continue
-            has_arrived = await self._witness.has_seen(number) and PLATFORM.shares_signals(self._process)
-            if is_stop:
-                self._stop(self._process, 0 if has_arrived else self._stop_signal or number, is_repeated=is_repeated)
+            if self._process is not None:
+                tasks.start_soon(self._pass_on, self._process, number, anyio.current_time(), is_repeated)
+
+    async def _pass_on(
+        self, process: subprocess.Popen[bytes], number: int, received_at: float, is_repeated: bool
+    ) -> None:
+        async with self._passing:
+            has_arrived = await self._witness.has_seen(number, received_at) and PLATFORM.shares_signals(process)
+            if number in self._drain_signals:
+                self._stop(process, 0 if has_arrived else self._stop_signal or number, is_repeated=is_repeated)
             elif not has_arrived:
                 self._warn_of_quit(number)
-                PLATFORM.pass_signal(self._process, number)
+                PLATFORM.pass_signal(process, number)
 
     def _stop(self, process: subprocess.Popen[bytes], number: int, *, is_repeated: bool) -> None:
         """Drain, and then send the signal unless it is 0. A repeated signal does not wait for callers."""
