@@ -16,6 +16,7 @@ from nacos_core.consensus.raft.messages import Heartbeat
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ConfigRefused, OverQuota
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.replicas.tasks import versions
 from nacos_core.node.embedded_cluster import EmbeddedCluster
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
@@ -90,6 +91,8 @@ async def test_leader_announces_a_change_at_once_only_to_members_with_listeners(
         return messages
 
     monkeypatch.setattr(Visibility, "take_messages", record)
+    # A follower that records the versions after the start waits for that write, as if it had a listener.
+    monkeypatch.setattr(versions, "FOLLOWER_DELAY_SECONDS", float("inf"))
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3, election_timeout_ms=3000) as cluster:
             leader = await cluster.leader()
