@@ -69,6 +69,16 @@ def memory_bytes_max() -> int:
     return min(PLATFORM.memory_limits())
 
 
+def warn_of_reservation_limit() -> None:
+    """Warn if ``ulimit`` sets the memory. No allowance would hold: the reserved part grows with the threads."""
+    if (limit_bytes := memory_bytes_max()) in PLATFORM.reservation_limits():
+        _logger.warning(
+            "ulimit -d or -v limits this process to %d MiB and also counts unused stacks of threads, so the node may "
+            "end before it refuses writes: limit its memory with a container or MemoryMax= of systemd instead",
+            limit_bytes // 2**20,
+        )
+
+
 def memory_use() -> tuple[int, int]:
     """Return use and limit in bytes, of the limit that leaves the least room. Each counts the use in its own way."""
     return min(PLATFORM.memory_budgets(), key=lambda each: each[1] - each[0])

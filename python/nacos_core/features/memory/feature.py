@@ -14,11 +14,12 @@ from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import Step
-from nacos_core.system.resources import memory_bytes_max
+from nacos_core.system.resources import memory_bytes_max, warn_of_reservation_limit
 
 
 def _open(host: Host) -> None:
     """Start at once: a member that is still catching up may already lead."""
+    warn_of_reservation_limit()
     admission = host.keep(MemoryAdmission(host, MemberLimits(host, memory_bytes_max())))
     host.context.standing.sources.append(admission.troubles)
     host.keep_running("memory", admission.run)

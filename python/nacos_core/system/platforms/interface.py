@@ -107,6 +107,10 @@ class Platform(ABC):
     def memory_limits(self) -> Iterable[int]:
         """Return the memory of the machine and all limits of this process, in bytes."""
 
+    def reservation_limits(self) -> Iterable[int]:
+        """Return those of the ``memory_limits`` that also count reserved memory which is never used."""
+        return []
+
     def memory_budgets(self) -> Iterable[tuple[int, int]]:
         """Return pairs of use and limit in bytes. Each limit may count the use in its own way."""
         return [(self.memory_use().resident_bytes, min(self.memory_limits()))]

@@ -94,9 +94,11 @@ class Unix(Platform):
         return MemoryUse(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024)
 
     def memory_limits(self) -> Iterable[int]:
+        return [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"), *self.reservation_limits()]
+
+    def reservation_limits(self) -> Iterable[int]:
         limits = (find_soft_limit(resource.RLIMIT_AS), find_soft_limit(resource.RLIMIT_DATA))
-        physical_bytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-        return [physical_bytes, *(each for each in limits if each is not None)]
+        return [each for each in limits if each is not None]
 
     def load_average(self) -> float:
         return os.getloadavg()[0]

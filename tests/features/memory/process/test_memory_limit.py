@@ -204,6 +204,13 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
     subprocess.run([*with_limit(memory_mib), *restore], check=True, capture_output=True)
 
 
+@pytest.mark.parametrize(("command", "warned"), [(with_limit(160), ["160"]), (COMMAND, [])], ids=["ulimit", "none"])
+def test_start_warns_that_ulimit_counts_stacks(command, warned, tmp_path):
+    with NodeProcess(tmp_path, "--threads", "1", command=command) as node:
+        node.stop()
+        assert re.findall(r"ulimit -d or -v limits this process to (\d+) MiB", node.errors) == warned
+
+
 def remove(node: NodeProcess, data_id: str) -> bool:
     return is_published(ask(node, "DELETE", phrases.V1_CONFIG, dataId=data_id, group=phrases.GROUP))
 
