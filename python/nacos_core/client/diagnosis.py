@@ -16,7 +16,7 @@ from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.exchange import Response
-from nacos_core.client.http.location import AGENT, locate, parse_state, request_state
+from nacos_core.client.http.location import AGENT, locate, parse_state, request_state, requires_login
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
@@ -122,23 +122,22 @@ async def diagnose(
     if http.fails_on_all_ports:
         return findings
     if http.state is not None:
-        findings += await _check_nacos(server, http.state, login, tls, timeout_seconds)
+        findings += await _check_nacos(server, http, login, tls, timeout_seconds)
         if obstacle := await _explain_no_grpc(server, http.state, tls, timeout_seconds):
             return [*findings, obstacle]
     return findings + await _check_grpc_ports(server, grpc_ports, tls, timeout_seconds)
 
 
 async def _check_nacos(
-    server: "ServerAddress", state: dict[str, object], login: Login | None, tls: "Tls | None", timeout_seconds: float
+    server: "ServerAddress", http: "_HttpResult", login: Login | None, tls: "Tls | None", timeout_seconds: float
 ) -> list[Finding]:
     """Check the upgrade, the login and the room of a server that has answered with its state."""
     findings = []
-    if unfinished := state.get("unfinished_upgrade"):
+    if http.state and (unfinished := http.state.get("unfinished_upgrade")):
         findings.append(_note("upgrade", str(unfinished)))
-    is_required = state.get("auth_enabled") == "true"
     token = None
-    if is_required or not (login and login.origin):
-        token = await _check_login(server, login, is_required, findings)
+    if http.is_login_required or not (login and login.origin):
+        token = await _check_login(server, login, http.is_login_required, findings)
     return findings + await _describe_room(server, tls, token, timeout_seconds)
 
 
@@ -198,6 +197,7 @@ class _HttpResult(NamedTuple):
     """None: no Nacos server answers."""
     fails_on_all_ports: bool = False
     """The name is unknown or TLS is missing, so a check of gRPC would only repeat that."""
+    is_login_required: bool = False
 
 
 async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> _HttpResult:
@@ -218,6 +218,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
             findings.append(_check_clock(response.headers.get("date"), sent_at, received_at))
             ready = await http.get(server, _READINESS_PATH)
             troubles = await _read_troubles(http, server)
+            is_login_required = await requires_login(http, server, state) is True
         except HttpFailure as error:
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
             is_unknown = not error.was_sent and is_unknown_name(first_reason(error))
@@ -226,7 +227,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
         reason = ready.text.strip()[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
     findings += [_problem("health", each) for each in troubles]
-    return _HttpResult(findings, state)
+    return _HttpResult(findings, state, is_login_required=is_login_required)
 
 
 async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:

@@ -11,7 +11,7 @@ from nacos_core.client.contexts import Context
 from nacos_core.client.errors import AccessDenied, Unreachable
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.connections import HttpClient
-from nacos_core.client.http.location import locate, parse_state, request_state
+from nacos_core.client.http.location import locate, parse_state, request_state, requires_login
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import explain
@@ -81,9 +81,9 @@ async def _find_server(
 
 
 async def _has_logins(http: HttpClient, server: ServerAddress) -> bool:
-    state = parse_state(await request_state(http, server)) or {}
-    if state.get("auth_enabled") != "false":
+    state = parse_state(await request_state(http, server))
+    if state is None or await requires_login(http, server, state) is not False:
         return True
-    # That field concerns only applications.
+    # Applications need no login, but people may.
     state |= parse_state(await http.get(server, "/nacos/v3/console/server/state")) or {}
     return state.get("login_page_enabled") == "true"

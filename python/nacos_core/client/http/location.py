@@ -17,7 +17,7 @@ import nacos_core
 from nacos_core import limits
 from nacos_core.client.errors import Unreachable
 from nacos_core.client.http.connections import HttpClient
-from nacos_core.client.http.requests import HttpFailure
+from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.remedies import explain
 
 if TYPE_CHECKING:
@@ -29,6 +29,7 @@ AGENT: Final = {"user-agent": f"nacos-core/{nacos_core.__version__}"}
 """With it, the port of the console also serves the routes of applications, to users who are logged in."""
 _STATE_PATHS: Final = ("/nacos/v3/admin/core/state", "/nacos/v1/console/server/state")
 """Nacos 1.x and 2.x have only the second path."""
+_SMALL_READ: Final = Request("GET", "/nacos/v1/ns/service/list", {"pageNo": "1", "pageSize": "1"})
 
 
 async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
@@ -100,6 +101,15 @@ def parse_state(response: "Response") -> dict[str, object] | None:
         return None
     data = found.get("data", found)
     return data if response.status == 200 and isinstance(data, dict) and "version" in data else None
+
+
+async def requires_login(http: HttpClient, server: "ServerAddress", state: dict[str, object]) -> bool | None:
+    """Return whether applications must log in at the server with this state; None if that is unknown."""
+    if "auth_enabled" in state:
+        return {"true": True, "false": False}.get(str(state["auth_enabled"]))
+    # Nacos before 2.2.2 lacks that field, so the answer to a read without a login decides.
+    response = await http.send(server, _SMALL_READ)
+    return {403: True, 200: False}.get(response.status)
 
 
 async def _try_port(server: "ServerAddress") -> str:
