@@ -7,8 +7,9 @@ import tracemalloc
 from typing import TYPE_CHECKING
 
 import pytest
+import trio
 
-from nacos_core import open_node
+from nacos_core import open_cluster, open_node
 from nacos_core._core import DataKeys, Log
 from nacos_core.errors import DataTooLarge
 from nacos_core.features.ai.commands import ChangeResource
@@ -20,6 +21,7 @@ from nacos_core.replication.stream import PIECE_BYTES, Stream
 from nacos_core.settings import Settings
 from nacos_core.system import resources
 from nacos_core.system.memory import MIB
+from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -110,6 +112,32 @@ async def test_no_entry_is_applied_if_the_snapshot_has_taken_the_room(tmp_path, 
     with pytest.raises(DataTooLarge, match="needs about 14 MiB"):
         async with open_node(port=None, data=tmp_path):
             pass
+
+
+@pytest.mark.thorough
+async def test_installed_snapshot_of_the_leader_does_not_end_a_start(monkeypatch, caplog) -> None:
+    """The memory is fullest after the installation, and the one entry that follows needs none."""
+
+    def find_use() -> tuple[int, int]:
+        return (250 * MIB if "installed a snapshot" in caplog.text else 0), 256 * MIB
+
+    monkeypatch.setattr("nacos_core.consensus.raft.snapshots.TRAILING_ENTRIES_COUNT", 0)
+    monkeypatch.setattr("nacos_core.features.replicas.tasks.checkpoints.REPLAY_SECONDS", 3600)
+    caplog.set_level("INFO", "nacos_core.consensus.raft.driver")
+    async with open_cluster(3, election_timeout_ms=2000) as cluster:
+        leader = await cluster.leader(PATIENCE_S)
+        away = (cluster.number_of(leader) + 1) % 3
+        await cluster.kill(away)
+        for number in range(4):
+            await leader.config.publish(f"c{number}", os.urandom(SIZE // 2).hex())
+        for node in cluster.nodes:
+            await node._raft.snapshot()
+        await leader.config.publish("later", "small")
+        monkeypatch.setattr(resources, "memory_use", find_use)
+        back = await cluster.restart(away)
+        with trio.fail_after(PATIENCE_S):
+            await back._raft.wait_applied(lambda: back.config.get("later") is not None)
+        assert "installed a snapshot" in caplog.text
 
 
 async def test_stop_without_room_for_a_thread_keeps_its_reason(tmp_path: Path, caplog) -> None:

@@ -526,6 +526,8 @@ class RaftDriver:
         self._after_step()
 
     def _note_installed(self) -> None:
+        if self._replay is not None:  # otherwise the snapshot would count as entries that were just applied
+            self._replay = ReplayWatch(self.replica, self._log)
         self._note_applied(self._now())
         self._process_events()
 
