@@ -843,8 +843,10 @@ class Connections:
         self, now_ms: int, *, services: tuple[int, int, int, int | None], configs: tuple[int, int, int, int | None]
     ) -> int | None:
         """Repeat failed pushes by the rules of `push.retries.Retries`. Return when to call this again; None if no push
-        is open.
+        is open and no hold runs.
         """
+    def hold_config_pushes(self, connection: int, until_ms: int) -> None:
+        """Hold back the notifications of a listener. The first `retry_pushes` from `until_ms` on sends them."""
     def delegate_acknowledgements(self) -> None:
         """Report every acknowledgement as an event from now on. It counts only after `acknowledge_push`."""
     def acknowledge_push(self, connection: int, request_id: int, succeeded: bool, now_ms: int) -> bool:

@@ -197,6 +197,40 @@ async def test_config_change_does_not_wait_for_an_acknowledgement(autojump_clock
         assert client.times == [0.0, 0.0]
 
 
+async def test_held_listener_hears_of_changes_when_its_hold_ends(autojump_clock) -> None:
+    async with open_world() as world:
+        early, late = listener(world), listener(world)
+        world.pushes.hold_config_pushes(early.id, 2)
+        await trio.sleep(1)
+        world.pushes.hold_config_pushes(late.id, 2)
+        await trio.sleep(1.5)  # the first hold has ended while no push was open
+        world.publish(b"1")
+        world.publish(b"2")
+        await trio.sleep(2)
+        assert (early.times, late.times) == ([2.5, 2.5], [3.0])
+
+
+async def test_hold_is_not_extended_and_spares_services(autojump_clock) -> None:
+    async with open_world() as world:
+        client = listener(world)
+        client.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+        for _ in range(3):
+            world.pushes.hold_config_pushes(client.id, 2)
+            world.publish(b"1")
+            await trio.sleep(0.9)
+        assert [(push["at"], push["module"]) for push in client.pushes] == [(0.1, "naming"), (2.0, "config")]
+
+
+async def test_hold_delays_a_repeated_config_push(autojump_clock) -> None:
+    async with open_world() as world:
+        client = listener(world)
+        world.publish(b"1")
+        await trio.sleep(4)
+        world.pushes.hold_config_pushes(client.id, 2)
+        await trio.sleep(3)
+        assert client.times == [0.0, 6.0]
+
+
 async def test_new_config_change_starts_with_the_shortest_pause(autojump_clock) -> None:
     async with open_world() as world:
         client = listener(world)

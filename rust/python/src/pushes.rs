@@ -61,6 +61,10 @@ impl Connections {
         self.0.each().filter_map(|mut hub| hub.retry_pushes(retries(services), retries(configs), now_ms)).min()
     }
 
+    fn hold_config_pushes(&self, connection: u64, until_ms: u64) {
+        self.0.lock_for(connection).hold_config_pushes(connection, until_ms);
+    }
+
     fn delegate_acknowledgements(&self) {
         self.0.each().for_each(|mut hub| hub.delegate_acknowledgements());
     }

@@ -213,6 +213,12 @@ class Pushes:
         watches.start_list(event, trio.current_time())
         self._has_new_deadlines = True
 
+    def hold_config_pushes(self, connection: int, seconds: float) -> None:
+        """Tell a connection of changed configurations only after this time."""
+        self._hub.connections.hold_config_pushes(connection, self._wall_clock() + round(seconds * 1000))
+        self._retry_at = min(self._retry_at, trio.current_time() + seconds)
+        self._wake_by(self._retry_at)
+
     def drop_connection(self, connection: int) -> None:
         """Stop all notifications to a closed connection."""
         self._long_polls.drop_connection(connection)

@@ -261,9 +261,11 @@ class MemberHealth:
 
     def redirect(self, clients: Iterable[tuple[int, str]], address: str) -> None:
         """Ask clients to move to another server. See ``ask_to_reconnect``."""
-        for client in clients:
-            self._on_redirect(client[0])
-            ask_to_reconnect(self._hub, [client], address, self._wall_clock())
+        for connection, connection_id in clients:
+            self._on_redirect(connection)
+            if seconds := self._describe_client(connection_id).quiet_seconds:
+                self._pushes.hold_config_pushes(connection, seconds)
+            ask_to_reconnect(self._hub, [(connection, connection_id)], address, self._wall_clock())
 
     def refresh(self) -> None:
         """Decide again whether to serve. Call this when a trouble that stops serving begins or ends."""

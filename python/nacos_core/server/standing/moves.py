@@ -28,6 +28,10 @@ _DEAF_CLIENTS: Final = ("Nacos-Python-Client:v", "Nacos-Rust-Client")
 _SLOW_CLIENT: Final = "Nacos-Python-Client:v"
 _SLOW_CLIENT_SECONDS: Final = 35.0
 """This official client registers its instances again only every 30 s."""
+_RACING_CLIENT: Final = "Nacos-Go-Client"
+_RACING_CLIENT_SECONDS: Final = 2.0
+"""If this official client changes its connection while it handles a notification, it takes all its listeners for
+registered, and misses changes for up to five minutes. It needs about 0.1 s to move."""
 
 
 def late_registration_seconds(client_version: str) -> float:
@@ -46,6 +50,11 @@ class Client(msgspec.Struct, frozen=True, rename="camel"):
     def is_deaf(self) -> bool:
         """Whether it ignores requests to move."""
         return self.version.startswith(_DEAF_CLIENTS)
+
+    @property
+    def quiet_seconds(self) -> float:
+        """How long it must hear of no configuration after a request to move. Its next server tells it of changes."""
+        return _RACING_CLIENT_SECONDS if self.version.startswith(_RACING_CLIENT) else 0.0
 
 
 class Step(msgspec.Struct):

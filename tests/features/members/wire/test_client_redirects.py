@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
@@ -34,6 +35,23 @@ def test_one_client_is_redirected(node: NodeThread) -> None:
         assert push["headers"] == {}, "the Rust SDK requires this field"
         spared.call("HealthCheckRequest", {})  # the response would follow a push
         assert [kind for kind in (push.kind for push in spared.pushes) if kind == "ConnectResetRequest"] == []
+
+
+def test_only_a_go_client_hears_of_no_change_while_it_moves(new_node: NodeThread) -> None:
+    with GrpcConnection(new_node.grpc_port) as go, GrpcConnection(new_node.grpc_port) as java:
+        for client, version in ((go, "Nacos-Go-Client:v2.3.5"), (java, "Nacos-Java-Client:v2.4.3")):
+            client.set_up(version=version)
+            client.call("ConfigBatchListenRequest", phrases.listen(("a", "")))
+        form = {"count": 0, "redirectAddress": "127.0.0.1:1"}
+        assert call_http(new_node.port, "POST", f"{LOADER}/reloadCurrent", form=form).json["code"] == 0
+        change = {"dataId": "a", "group": phrases.GROUP, "content": "new"}
+        assert call_http(new_node.port, "POST", phrases.V1_CONFIG, form=change).text == "true"
+        java.wait_push("ConfigChangeNotifyRequest")
+        new_node.advance(seconds=1.5)
+        go.call("HealthCheckRequest", {})  # the response would follow a push
+        assert [push.kind for push in go.pushes] == ["ConnectResetRequest"]
+        new_node.advance(seconds=1)
+        assert go.wait_push("ConfigChangeNotifyRequest").body["dataId"] == "a", "it has stayed"
 
 
 def test_clients_are_redirected_down_to_a_count(node: NodeThread) -> None:

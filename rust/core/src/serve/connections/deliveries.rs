@@ -100,7 +100,7 @@ struct Delivery {
     stage: Stage,
     /// The newest message, if it was not sent yet.
     next: Option<Arc<Message>>,
-    /// There is a newer state than any message so far, but there was no memory to encode it.
+    /// There is a newer state than any message so far, but its message had to wait.
     is_outdated: bool,
     /// The last message that was sent. Its acknowledgement counts even after the timeout.
     request_id: Option<u64>,
@@ -129,6 +129,8 @@ pub(crate) struct Deliveries {
     queue: VecDeque<usize>,
     /// For each kind: outcomes that were not taken yet, and the number of deliveries in the stage `Sent`.
     counts: [(PushCounts, usize); 2],
+    /// Connections that get no notices of configs for now, and the time at which `find_overdue` ends that.
+    holds: HashMap<ConnectionId, u64, RandomState>,
     pub receipts: Receipts,
 }
 
@@ -156,6 +158,15 @@ impl Deliveries {
     pub fn defer(&mut self, receiver: &Receiver, now_ms: u64) {
         let (slot, _) = self.find_or_insert(receiver, Stage::Failed { at_ms: now_ms });
         self.all[slot].is_outdated = true;
+    }
+
+    /// Hold back the notices of configs for a connection. A running hold is not extended, so they always go out in the end.
+    pub fn hold(&mut self, connection: ConnectionId, until_ms: u64) {
+        self.holds.entry(connection).or_insert(until_ms);
+    }
+
+    pub fn is_held(&self, receiver: &Receiver) -> bool {
+        receiver.kind == Kind::Config && self.holds.contains_key(&receiver.connection)
     }
 
     /// Return the hash of a receiver, and the slot of its delivery.
@@ -272,7 +283,8 @@ impl Deliveries {
 
     /// Count missing acknowledgements as failures, and return the deliveries whose pause after a failure has ended.
     pub fn find_overdue(&mut self, now_ms: u64, retries_of: impl Fn(Kind) -> Retries) -> Overdue {
-        let mut overdue = Overdue::default();
+        self.holds.retain(|_, until_ms| *until_ms > now_ms);
+        let mut overdue = Overdue { next_ms: self.holds.values().copied().min(), ..Overdue::default() };
         for (_, delivery) in &mut self.all {
             let retries = retries_of(delivery.receiver.kind);
             if let Stage::Sent { at_ms } = delivery.stage
@@ -311,6 +323,9 @@ impl Deliveries {
             if let Stage::Sent { at_ms } | Stage::Failed { at_ms } = &mut delivery.stage {
                 *at_ms = at_ms.saturating_add_signed(by_ms);
             }
+        }
+        for until_ms in self.holds.values_mut() {
+            *until_ms = until_ms.saturating_add_signed(by_ms);
         }
     }
 

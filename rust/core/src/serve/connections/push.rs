@@ -72,7 +72,7 @@ impl Hub {
         messages: &mut Messages,
         turn: Turn,
     ) -> Option<Arc<Message>> {
-        if self.lacks_memory_for(receiver) {
+        if self.must_wait(receiver) {
             self.state.deliveries.defer(receiver, self.state.now_ms);
             return None;
         }
@@ -131,7 +131,7 @@ impl Hub {
     }
 
     /// Repeat the pushes that failed, with the current state, and close connections that failed too often. Return the
-    /// time at which to call this again; `None` if no push is open.
+    /// time at which to call this again; `None` if no push is open and no hold runs.
     pub fn retry_pushes(&mut self, services: Retries, configs: Retries, now_ms: u64) -> Option<u64> {
         self.state.now_ms = now_ms;
         self.forget_closed_receivers();
@@ -143,7 +143,7 @@ impl Hub {
             // A client that has not taken its earlier pushes gains nothing from more.
             let has_backlog =
                 self.slot(receiver.connection).is_some_and(|slot| self.connections[slot].has_unsent_pushes());
-            if (has_backlog && variant(&self.state, receiver).is_some()) || self.lacks_memory_for(receiver) {
+            if (has_backlog && variant(&self.state, receiver).is_some()) || self.must_wait(receiver) {
                 continue;
             }
             match self.message_for(receiver, &mut messages) {
@@ -153,6 +153,11 @@ impl Hub {
         }
         self.send_to_streams(&overdue.retries, now_ms);
         overdue.next_ms
+    }
+
+    /// Hold back the notices of configs for a connection. The first `retry_pushes` from `until_ms` on sends them.
+    pub fn hold_config_pushes(&mut self, id: ConnectionId, until_ms: u64) {
+        self.state.deliveries.hold(id, until_ms);
     }
 
     /// Pass all acknowledgements to Python from now on. It returns them with `acknowledge_push`.
@@ -179,6 +184,10 @@ impl Hub {
         let mut deliveries = std::mem::take(&mut self.state.deliveries);
         deliveries.retain(|id| self.slot(id).is_some());
         self.state.deliveries = deliveries;
+    }
+
+    fn must_wait(&self, receiver: &Receiver) -> bool {
+        self.state.deliveries.is_held(receiver) || self.lacks_memory_for(receiver)
     }
 
     /// Return whether the list for a subscriber must wait for the budget. Each cluster filter needs a message of its own,
