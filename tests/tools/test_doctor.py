@@ -75,7 +75,19 @@ def test_doctor_finds_no_problem_at_healthy_server(node: NodeThread) -> None:
     found = examine(node.port, node.port + 1000, login=Login("nacos", PASSWORD))
     assert [line.split(":")[0] for line in found.splitlines()] == ["ok HTTP", "ok clock", "ok login", "ok gRPC"]
     assert "clients must log in" in examine(node.port, node.port + 1000)
-    assert "user name or password of nacos is wrong" in examine(node.port, node.port + 1000, login=Login("nacos", "x"))
+    refused = examine(node.port, node.port + 1000, login=Login("nacos", "x"))
+    assert "user name or password of nacos is wrong" in refused
+    assert "`nacos-core user password nacos`" in refused
+
+
+@pytest.mark.parametrize(
+    ("mode", "expected"),
+    [("off", "note login: the server has authentication off"), ("observe", "ok login"), ("console", "ok login")],
+)
+def test_doctor_approves_a_login_only_if_the_server_has_checked_it(tmp_path, mode: str, expected: str) -> None:
+    environment = {} if mode == "off" else {"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}
+    with NodeThread(tmp_path, "--auth", mode, environment=environment, has_real_time=True) as started:
+        assert expected in examine(started.port, started.port + 1000, login=Login("nacos", PASSWORD))
 
 
 @pytest.mark.thorough

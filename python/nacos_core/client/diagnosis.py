@@ -1,5 +1,6 @@
 """Checks from the client's side why Nacos clients cannot use a server. They contact only this server."""
 
+import shlex
 import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -16,7 +17,7 @@ from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.exchange import Response
-from nacos_core.client.http.location import AGENT, locate, parse_state, request_state, requires_login
+from nacos_core.client.http.location import AGENT, has_logins, locate, parse_state, request_state, requires_login
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
@@ -47,6 +48,7 @@ _TROUBLES_PATH: Final = "/nacos/v3/console/health/troubles"
 _STORAGE_PATH: Final = "/nacos/v3/admin/core/storage"
 _MIB: Final = 1024 * 1024
 _OK: Final = 200
+_IGNORES_USERS: Final = "the server has authentication off and ignores users"
 _UNREGISTERED: Final = "is unregistered"
 """Part of the message if no client is known at the connection of a request."""
 _REGISTRATION_TRIES: Final = 20
@@ -137,7 +139,7 @@ async def _check_nacos(
         findings.append(_note("upgrade", str(unfinished)))
     token = None
     if http.is_login_required or not (login and login.origin):
-        token = await _check_login(server, login, http.is_login_required, findings)
+        token = await _check_login(server, login, http, findings)
     return findings + await _describe_room(server, tls, token, timeout_seconds)
 
 
@@ -198,6 +200,7 @@ class _HttpResult(NamedTuple):
     fails_on_all_ports: bool = False
     """The name is unknown or TLS is missing, so a check of gRPC would only repeat that."""
     is_login_required: bool = False
+    has_logins: bool = False
 
 
 async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> _HttpResult:
@@ -219,6 +222,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
             ready = await http.get(server, _READINESS_PATH)
             troubles = await _read_troubles(http, server)
             is_login_required = await requires_login(http, server, state) is True
+            checks_passwords = is_login_required or await has_logins(http, server)
         except HttpFailure as error:
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
             is_unknown = not error.was_sent and is_unknown_name(first_reason(error))
@@ -227,7 +231,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
         reason = ready.text.strip()[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
     findings += [_problem("health", each) for each in troubles]
-    return _HttpResult(findings, state, is_login_required=is_login_required)
+    return _HttpResult(findings, state, is_login_required=is_login_required, has_logins=checks_passwords)
 
 
 async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:
@@ -319,11 +323,11 @@ def _check_clock(date: str | None, sent_at: datetime, received_at: datetime) -> 
 
 
 async def _check_login(
-    server: "ServerAddress", login: Login | None, is_required: bool, findings: list[Finding]
+    server: "ServerAddress", login: Login | None, http: _HttpResult, findings: list[Finding]
 ) -> str | None:
     """Return the token if the user can log in."""
     if login is None:
-        if is_required:
+        if http.is_login_required:
             user = option("this command --username", "this client `username`")
             text = f"clients must log in: give them a user, and {user} to check its password"
             findings.append(_note("login", text))
@@ -336,15 +340,15 @@ async def _check_login(
     try:
         token = (await login.fetch(server)).access_token
     except AccessDenied:
-        text = f"user name or password of {user} is wrong: `nacos-core user password` sets a new password"
-        findings.append(_problem("login", text))
+        remedy = f"an administrator sets a new password with `nacos-core user password {shlex.quote(user)}`"
+        findings.append(_problem("login", f"user name or password of {user} is wrong: {remedy}"))
     except Unreachable as error:
-        if is_required:
+        if http.is_login_required:
             findings.append(_problem("login", f"{error}: read the log of the server"))
         else:
-            findings.append(_note("login", "the server has authentication off and ignores users"))
+            findings.append(_note("login", _IGNORES_USERS))
     else:
-        findings.append(_ok("login", f"{user} can log in"))
+        findings.append(_ok("login", f"{user} can log in") if http.has_logins else _note("login", _IGNORES_USERS))
         return token
     return None
 

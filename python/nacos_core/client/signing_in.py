@@ -11,7 +11,7 @@ from nacos_core.client.contexts import Context
 from nacos_core.client.errors import AccessDenied, Unreachable
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.connections import HttpClient
-from nacos_core.client.http.location import locate, parse_state, request_state, requires_login
+from nacos_core.client.http.location import has_logins, locate
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import explain
@@ -34,8 +34,8 @@ def sign_in(context: Context, ask: Callable[[], tuple[str, str]], timeout_second
 
     servers = parse_servers(context.server)
     tls = tls_for(servers, context.ca_file, context.cert_file, context.key_file)
-    server, has_logins = anyio.run(_find_server, servers, tls, timeout_seconds)
-    if not has_logins:
+    server, needs_login = anyio.run(_find_server, servers, tls, timeout_seconds)
+    if not needs_login:
         return context
     username, password = ask()
     session = anyio.run(Login(username, password, tls, timeout_seconds=timeout_seconds).fetch, server)
@@ -72,18 +72,9 @@ async def _find_server(
     async with HttpClient(tls, timeout_seconds) as http:
         for each in servers:
             try:
-                return each, await _has_logins(http, await locate(each, tls))
+                return each, await has_logins(http, await locate(each, tls))
             except Unreachable as error:
                 failures.append(str(error))
             except HttpFailure as error:
                 failures.append(f"{each}: {explain(error, tls)}")
     raise Unreachable._of_all(failures)
-
-
-async def _has_logins(http: HttpClient, server: ServerAddress) -> bool:
-    state = parse_state(await request_state(http, server))
-    if state is None or await requires_login(http, server, state) is not False:
-        return True
-    # Applications need no login, but people may.
-    state |= parse_state(await http.get(server, "/nacos/v3/console/server/state")) or {}
-    return state.get("login_page_enabled") == "true"

@@ -112,6 +112,16 @@ async def requires_login(http: HttpClient, server: "ServerAddress", state: dict[
     return {403: True, 200: False}.get(response.status)
 
 
+async def has_logins(http: HttpClient, server: "ServerAddress") -> bool:
+    """Return whether the server may check passwords. Without authentication, it gives everybody a token."""
+    state = parse_state(await request_state(http, server))
+    if state is None or await requires_login(http, server, state) is not False:
+        return True
+    # Applications need no login, but people may.
+    state |= parse_state(await http.get(server, "/nacos/v3/console/server/state")) or {}
+    return state.get("login_page_enabled") == "true"
+
+
 async def _try_port(server: "ServerAddress") -> str:
     """Return why the HTTP port accepts no connection; empty if it accepts one."""
     with anyio.move_on_after(limits.CLIENT_CONNECT_SECONDS):
