@@ -263,9 +263,11 @@ class MemberHealth:
         """Ask clients to move to another server. See ``ask_to_reconnect``."""
         for connection, connection_id in clients:
             self._on_redirect(connection)
-            if seconds := self._describe_client(connection_id).quiet_seconds:
-                self._pushes.hold_config_pushes(connection, seconds)
-            ask_to_reconnect(self._hub, [(connection, connection_id)], address, self._wall_clock())
+            client = self._describe_client(connection_id)
+            if client.quiet_seconds:
+                self._pushes.hold_config_pushes(connection, client.quiet_seconds)
+            target = address or (_BETTER_MEMBER if client.needs_target else "")
+            ask_to_reconnect(self._hub, [(connection, connection_id)], target, self._wall_clock())
 
     def refresh(self) -> None:
         """Decide again whether to serve. Call this when a trouble that stops serving begins or ends."""

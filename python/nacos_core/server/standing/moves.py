@@ -28,9 +28,9 @@ _DEAF_CLIENTS: Final = ("Nacos-Python-Client:v", "Nacos-Rust-Client")
 _SLOW_CLIENT: Final = "Nacos-Python-Client:v"
 _SLOW_CLIENT_SECONDS: Final = 35.0
 """This official client registers its instances again only every 30 s."""
-_RACING_CLIENT: Final = "Nacos-Go-Client"
-_RACING_CLIENT_SECONDS: Final = 2.0
-"""If this official client changes its connection while it handles a notification, it takes all its listeners for
+_GO_CLIENT: Final = "Nacos-Go-Client"
+_GO_QUIET_SECONDS: Final = 2.0
+"""If the official Go client changes its connection while it handles a notification, it takes all its listeners for
 registered, and misses changes for up to five minutes. It needs about 0.1 s to move."""
 
 
@@ -54,7 +54,12 @@ class Client(msgspec.Struct, frozen=True, rename="camel"):
     @property
     def quiet_seconds(self) -> float:
         """How long it must hear of no configuration after a request to move. Its next server tells it of changes."""
-        return _RACING_CLIENT_SECONDS if self.version.startswith(_RACING_CLIENT) else 0.0
+        return _GO_QUIET_SECONDS if self.version.startswith(_GO_CLIENT) else 0.0
+
+    @property
+    def needs_target(self) -> bool:
+        """Whether it ignores a request to move that names no server."""
+        return self.version.startswith(_GO_CLIENT)
 
 
 class Step(msgspec.Struct):

@@ -65,6 +65,13 @@ def test_clients_are_redirected_down_to_a_count(node: NodeThread) -> None:
             )
 
 
+def test_go_client_gets_a_target_although_the_request_names_none(node: NodeThread) -> None:
+    with GrpcConnection(node.grpc_port) as client:
+        form = {"connectionId": client.set_up(version="Nacos-Go-Client:v2.3.5")}
+        assert call_http(node.port, "POST", f"{LOADER}/reloadClient", form=form).json["code"] == 0
+        assert client.wait_push("ConnectResetRequest").body["serverIp"] == "better-member.invalid"
+
+
 def test_invalid_reload_requests_are_refused(node: NodeThread) -> None:
     unknown = call_http(node.port, "POST", f"{LOADER}/reloadClient", form={"connectionId": "nobody"})
     assert (unknown.status, unknown.json["code"]) == (404, 20004)
