@@ -101,7 +101,7 @@ if TYPE_CHECKING:
     from nacos_core.node.opening import BlockingCluster, BlockingNode, open_cluster
     from nacos_core.settings import Settings
 
-__version__: str = "0.6.0"
+__version__: str = "0.7.0"
 
 __all__ = [
     "AccessDenied",
