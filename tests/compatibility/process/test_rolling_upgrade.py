@@ -1,7 +1,7 @@
 """Rolling upgrade of a cluster from each released version, and back, while clients write.
 
-NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 to _0_5 those with 0.2.0 to
-0.5.0. `make test-upgrade` installs them. Tests with older releases than the last are slow ones.
+NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 to _0_6 those with 0.2.0 to
+0.6.0. `make test-upgrade` installs them. Tests with older releases than the last are slow ones.
 """
 
 from __future__ import annotations
@@ -33,12 +33,14 @@ RELEASED_0_2 = os.environ.get("NACOS_CORE_RELEASED_0_2", "")
 RELEASED_0_3 = os.environ.get("NACOS_CORE_RELEASED_0_3", "")
 RELEASED_0_4 = os.environ.get("NACOS_CORE_RELEASED_0_4", "")
 RELEASED_0_5 = os.environ.get("NACOS_CORE_RELEASED_0_5", "")
+RELEASED_0_6 = os.environ.get("NACOS_CORE_RELEASED_0_6", "")
 RELEASES = {
     "0.1.0": RELEASED,
     "0.2.0": RELEASED_0_2,
     "0.3.0": RELEASED_0_3,
     "0.4.0": RELEASED_0_4,
     "0.5.0": RELEASED_0_5,
+    "0.6.0": RELEASED_0_6,
 }
 WRITES_BETWEEN_RESTARTS = 50
 """Number of acknowledged writes before the next member is replaced."""
@@ -47,7 +49,7 @@ WITHIN_S = 60.0
 
 pytestmark = [
     pytest.mark.upgrade,
-    pytest.mark.skipif(not os.path.exists(RELEASED_0_5), reason="needs the releases: make test-upgrade"),
+    pytest.mark.skipif(not os.path.exists(RELEASED_0_6), reason="needs the releases: make test-upgrade"),
     pytest.mark.timeout(900),
 ]
 SLOW_MARKS = [*pytestmark, pytest.mark.slow]
@@ -60,7 +62,7 @@ def each_release(*names: str) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("release", [*older, list(RELEASES)[-1]])
 
 
-@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
     cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
@@ -167,7 +169,7 @@ def wait_for_data(port: int, written: dict[str, Any]) -> None:
     wait_until(is_same, WITHIN_S, lambda: "\n".join(found))
 
 
-@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 def test_members_of_both_versions_share_all_kinds_of_data(
     cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
