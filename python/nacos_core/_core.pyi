@@ -1626,8 +1626,17 @@ class Access:
         """Return whether a user has a permission at an address."""
     def reaches(self, kind: str, key: tuple[str, str, str], namespace: str) -> bool:
         """Return whether enforcing a namespace closes a resource."""
-    def end_logins(self, kept: set[str]) -> None:
-        """Note that a new key has ended the logins of all users but these."""
+    def list_labels(self) -> list[str]:
+        """Return the labels of the logins by which connections get pushes."""
+    def end_logins(self, labels: set[str]) -> None:
+        """Revoke the tokens with these labels, and stop pushes to their connections until they show another login."""
+    def note_login(self, connection: int, user: str | None, label: str) -> None:
+        """Remember the login of a gRPC request that was accepted for `user`, or else refused."""
+    def list_logins(self, namespace: str, place: int, count: int) -> tuple[int | None, list[tuple[list[str], bool]]]:
+        """Return the logins of `count` clients, in pages like `note_standing`.
+
+        Each has application, address, the accepted and the refused label, and whether the connection has its user.
+        """
     def note_need(self, subject: Sequence[str], now_ms: int, *, is_refused: bool) -> None:
         """Note for the report that a request lacks something other than a permission."""
     def note_invalid(self, subject: Sequence[str], now_ms: int) -> None:
@@ -1645,7 +1654,7 @@ class Access:
         """Note the permissions that `count` clients lack for their subscriptions and instances.
 
         An empty namespace means all. Return the next place if there are more clients, and the subjects of those whose
-        login is in doubt: of the kind `idle` or `stale`.
+        login is in doubt: of the kind `idle`.
         """
     def refusals(self) -> tuple[list[tuple[list[str], int, int]], int]:
         """Return each subject with its last time and its number of refusals; and the time of the latest evicted one.
@@ -1673,8 +1682,8 @@ class Access:
 
         None revokes the tokens of all users, but does not stop pushes.
         """
-    def allow_token(self, token: str, user: str, until_ms: int) -> None:
-        """Accept `token` for `user` until `until_ms`."""
+    def allow_token(self, token: str, user: str, until_ms: int, label: str = "") -> None:
+        """Accept `token` for `user` until `until_ms`. Connections that send it get the label."""
     def has_permission_in(self, asker: Asker, namespace: str, only: tuple[str, str] | None = None) -> bool:
         """Return whether a user has any permission in a namespace.
 
