@@ -57,6 +57,7 @@ fn beats() {
         udp_push: true,
         retired: Vec::new(),
         allowed_origins: Vec::new(),
+        is_loopback_only: false,
         context_path: Default::default(),
         shows_traffic: false,
     });

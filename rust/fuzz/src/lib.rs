@@ -16,6 +16,7 @@ pub fn hub() -> Hub {
         udp_push: true,
         retired: Vec::new(),
         allowed_origins: Vec::new(),
+        is_loopback_only: false,
         context_path: Default::default(),
         shows_traffic: false,
     });

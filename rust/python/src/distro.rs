@@ -125,6 +125,10 @@ impl Distro {
         Ok(())
     }
 
+    fn rekey(&self, digest_key: [u8; 16]) {
+        self.lock().registry_mut().distro_rekey(&digest_key);
+    }
+
     fn expect_move(&self, connection: u64, now_ms: u64) {
         self.lock().registry_mut().distro_expect_move(connection, now_ms);
     }

@@ -116,7 +116,7 @@ pub(crate) fn service<'a>((namespace, group, name): ServiceParts<'a>) -> PyResul
 impl Hub {
     #[new]
     #[expect(clippy::too_many_arguments, reason = "Python passes them by name")]
-    #[pyo3(signature = (*, digest_key, abilities, require_tokens, application_routes = None, udp_push = true, retired = Vec::new(), allowed_origins = Vec::new(), context_path = None, shows_traffic = false, threads_count = 1))]
+    #[pyo3(signature = (*, digest_key, abilities, require_tokens, application_routes = None, udp_push = true, retired = Vec::new(), allowed_origins = Vec::new(), is_loopback_only = false, context_path = None, shows_traffic = false, threads_count = 1))]
     fn new(
         py: Python<'_>,
         digest_key: &[u8],
@@ -126,6 +126,7 @@ impl Hub {
         udp_push: bool,
         retired: Vec<(String, String)>,
         allowed_origins: Vec<String>,
+        is_loopback_only: bool,
         context_path: Option<String>,
         shows_traffic: bool,
         threads_count: usize,
@@ -151,6 +152,7 @@ impl Hub {
             udp_push,
             retired,
             allowed_origins,
+            is_loopback_only,
             context_path: context_path.map(ContextPath).unwrap_or_default(),
             shows_traffic,
         };

@@ -33,8 +33,9 @@ pub struct MemberTls(tls::MemberTls);
 #[pymethods]
 impl MemberTls {
     #[new]
-    fn new(seed: [u8; 32]) -> Self {
-        Self(tls::MemberTls::new(&seed))
+    #[pyo3(signature = (seed, old_seed = None))]
+    fn new(seed: [u8; 32], old_seed: Option<[u8; 32]>) -> Self {
+        Self(tls::MemberTls::with_old(&seed, old_seed.as_ref()))
     }
 
     #[pyo3(signature = (*, dialling))]

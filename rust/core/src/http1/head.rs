@@ -51,6 +51,7 @@ pub(super) struct Head {
     keep_alive: bool,
     expects_continue: bool,
     is_from_page: bool,
+    has_language: bool,
 }
 
 impl Head {
@@ -182,6 +183,7 @@ impl Head {
             // Only browsers send these headers, for requests from web pages.
             6 if name.eq_ignore_ascii_case(b"origin") => self.is_from_page = true,
             14 if name.eq_ignore_ascii_case(b"sec-fetch-site") => self.is_from_page = true,
+            15 if name.eq_ignore_ascii_case(b"accept-language") => self.has_language = true,
             10 if name.eq_ignore_ascii_case(b"connection") => {
                 for option in value.split(|&byte| byte == b',') {
                     let option = option.trim_ascii();
@@ -245,6 +247,10 @@ impl Head {
 
     pub(super) fn is_head_method(&self) -> bool {
         self.is_head
+    }
+
+    pub(super) fn has_language(&self) -> bool {
+        self.has_language
     }
 
     pub(super) fn is_from_page(&self) -> bool {

@@ -60,6 +60,13 @@ impl<'a> Request<'a> {
         self.head.is_some_and(Head::is_from_page)
     }
 
+    /// Return whether the request looks like that of a browser over plain HTTP, where a GET has neither mark of
+    /// `is_from_page`. A page can empty `Accept-Language` but not remove it, and cannot add `Sec-Fetch-Mode`, which
+    /// Node.js sends with it. Some HTTP libraries look the same.
+    pub fn is_like_plain_browser(&self) -> bool {
+        self.head.is_some_and(Head::has_language) && self.header("sec-fetch-mode").is_none()
+    }
+
     /// Return whether the body is a form: `application/x-www-form-urlencoded`. The charset is ignored, because clients
     /// label UTF-8 forms as GBK (protocol/http.md section 1). A zip archive is never a form, although `curl
     /// --data-binary` labels it as one.

@@ -26,6 +26,7 @@ pub(crate) fn settings() -> HubSettings {
         udp_push: true,
         retired: Vec::new(),
         allowed_origins: Vec::new(),
+        is_loopback_only: false,
         context_path: Default::default(),
         shows_traffic: false,
     }

@@ -55,6 +55,13 @@ impl Entries {
         self.as_slice().iter().map(|entry| entry.digest).sum()
     }
 
+    /// Hash every instance again.
+    pub(super) fn rekey(&mut self, digester: &mut Digester) {
+        for entry in self.as_mut_slice() {
+            entry.digest = digester.instance(&entry.instance);
+        }
+    }
+
     /// Set the health of every instance. Return how many changed.
     pub(super) fn set_healthy(&mut self, healthy: bool, digester: &mut Digester) -> usize {
         let mut changed = 0;

@@ -32,6 +32,13 @@ impl Responsible {
         Self { hasher: SipHasher13::new_with_key(key), own_id: Box::default(), members: Vec::new() }
     }
 
+    pub(super) fn rekey(&mut self, key: &[u8; 16]) {
+        self.hasher = SipHasher13::new_with_key(key);
+        for member in &mut self.members {
+            *member = Member::new(&member.id, member.is_own, self.hasher);
+        }
+    }
+
     fn set_members<'a>(&mut self, own_id: &'a str, ids: impl IntoIterator<Item = &'a str>) {
         let mut ids: Vec<&str> = ids.into_iter().chain([own_id]).collect();
         ids.sort_unstable();

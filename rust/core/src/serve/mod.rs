@@ -95,6 +95,8 @@ pub struct HubSettings {
     pub retired: Vec<(String, String)>,
     /// Origins of web pages that may send changes, in the form of the `Origin` header.
     pub allowed_origins: Vec<String>,
+    /// The node listens only on loopback, so browsers must use a local or an allowed host name.
+    pub is_loopback_only: bool,
     pub context_path: ContextPath,
     /// Show every request and push to Python first, for tests of clients.
     pub shows_traffic: bool,
@@ -110,6 +112,7 @@ struct Fixed {
     /// Routes of old APIs that are disabled on this node. Python builds the response.
     retired: RouteSet,
     origins: Origins,
+    is_loopback_only: bool,
     /// Requests of each address, and of each user.
     rates: [load::Rates; 2],
     context_path: ContextPath,
@@ -246,6 +249,7 @@ impl Hub {
             udp_push: settings.udp_push,
             retired: RouteSet::new(settings.retired),
             origins: Origins::new(settings.allowed_origins),
+            is_loopback_only: settings.is_loopback_only,
             context_path: settings.context_path,
             rates: Default::default(),
         };

@@ -7,6 +7,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error, ServerConfig,
@@ -29,26 +30,30 @@ pub struct MemberTls {
 impl MemberTls {
     /// Create the settings of a member from 32 bytes that are derived from the cluster secret.
     pub fn new(seed: &[u8; 32]) -> Self {
+        Self::with_old(seed, None)
+    }
+
+    /// Like `new`, but also accept members that have only the old secret. Dialling uses `seed` alone.
+    pub fn with_old(seed: &[u8; 32], old_seed: Option<&[u8; 32]>) -> Self {
         let provider = provider();
-        let document = PrivatePkcs8KeyDer::from([&KEY_PREFIX[..], seed].concat());
-        let key = provider.key_provider.load_private_key(document.into()).expect("any 32 bytes are a key");
-        let public = key.public_key().expect("Ed25519 keys have a public key").into_owned();
-        let identity = Arc::new(CertifiedKey::new(vec![CertificateDer::from(public.to_vec())], key));
-        let verifier = Arc::new(SameKey { public, algorithms: provider.signature_verification_algorithms });
+        let (identity, old) = (derive_identity(seed), derive_identity(old_seed.unwrap_or(seed)));
+        let algorithms = provider.signature_verification_algorithms;
+        let verifier = Arc::new(SameKey { identities: vec![Arc::clone(&identity)], algorithms });
+        let accepted = Arc::new(SameKey { identities: vec![Arc::clone(&identity), Arc::clone(&old)], algorithms });
+        let hint = hint_at(&identity).to_vec();
         let versions = &[&rustls::version::TLS13];
         let accepting = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .expect("the provider supports TLS 1.3")
-            .with_client_cert_verifier(Arc::clone(&verifier) as _)
-            .with_cert_resolver(Arc::new(rustls::server::AlwaysResolvesServerRawPublicKeys::new(Arc::clone(
-                &identity,
-            ))));
-        let dialling = ClientConfig::builder_with_provider(provider)
+            .with_client_cert_verifier(accepted)
+            .with_cert_resolver(Arc::new(HintedKey { current: Arc::clone(&identity), old }));
+        let mut dialling = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(versions)
             .expect("the provider supports TLS 1.3")
             .dangerous() // the verifier is our own
             .with_custom_certificate_verifier(verifier)
             .with_client_cert_resolver(Arc::new(rustls::client::AlwaysResolvesClientRawPublicKeys::new(identity)));
+        dialling.alpn_protocols = vec![hint];
         Self { accepting: Arc::new(accepting), dialling: Arc::new(dialling) }
     }
 
@@ -62,6 +67,39 @@ impl MemberTls {
     }
 }
 
+fn derive_identity(seed: &[u8; 32]) -> Arc<CertifiedKey> {
+    let document = PrivatePkcs8KeyDer::from([&KEY_PREFIX[..], seed].concat());
+    let key = provider().key_provider.load_private_key(document.into()).expect("any 32 bytes are a key");
+    let public = key.public_key().expect("Ed25519 keys have a public key").to_vec();
+    Arc::new(CertifiedKey::new(vec![CertificateDer::from(public)], key))
+}
+
+/// Return the end of a public key. The dialling side names the key that it expects in this way, as a protocol of ALPN.
+/// The accepting side selects no protocol, so members before 0.7.0 ignore the hint.
+fn hint_at(identity: &CertifiedKey) -> &[u8] {
+    const HINT_BYTES: usize = 4;
+    let public: &[u8] = identity.cert[0].as_ref();
+    &public[public.len() - HINT_BYTES..]
+}
+
+/// Presents the current key to members that ask for it, and the old one to all others.
+#[derive(Debug)]
+struct HintedKey {
+    current: Arc<CertifiedKey>,
+    old: Arc<CertifiedKey>,
+}
+
+impl ResolvesServerCert for HintedKey {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let wants_current = hello.alpn().is_some_and(|mut hints| hints.any(|hint| hint == hint_at(&self.current)));
+        Some(Arc::clone(if wants_current { &self.current } else { &self.old }))
+    }
+
+    fn only_raw_public_keys(&self) -> bool {
+        true
+    }
+}
+
 /// Return why a connection between members failed.
 pub fn explain_member_error(error: &Error) -> String {
     match error {
@@ -71,16 +109,16 @@ pub fn explain_member_error(error: &Error) -> String {
     }
 }
 
-/// Accepts only the key of this member itself.
+/// Accepts only the keys of this member itself.
 #[derive(Debug)]
 struct SameKey {
-    public: SubjectPublicKeyInfoDer<'static>,
+    identities: Vec<Arc<CertifiedKey>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl SameKey {
     fn check(&self, presented: &CertificateDer<'_>) -> Result<(), Error> {
-        let is_same = presented.as_ref() == self.public.as_ref();
+        let is_same = self.identities.iter().any(|identity| presented.as_ref() == identity.cert[0].as_ref());
         is_same.then_some(()).ok_or(Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure))
     }
 

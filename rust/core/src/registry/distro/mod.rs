@@ -27,6 +27,7 @@ mod outgoing;
 mod owners;
 mod ownership;
 mod record;
+mod rekey;
 mod removals;
 mod rules;
 mod stamp;

@@ -44,6 +44,14 @@ impl Changes {
         self.passed_removals.push(key);
     }
 
+    pub(super) fn removal_keys_mut(&mut self) -> impl Iterator<Item = &mut Digest> {
+        let own = self.own.values_mut().filter_map(|change| match change {
+            Change::Removal(key) => Some(key),
+            Change::Record(_) => None,
+        });
+        own.chain(&mut self.passed_removals)
+    }
+
     fn are_due(&self) -> bool {
         !self.own.is_empty() || !self.passed_removals.is_empty()
     }

@@ -54,7 +54,7 @@ impl Registry {
     }
 
     /// Like `record_digest`, but `None` if no other node compares the record.
-    fn compared_digest(&mut self, link: u32) -> Option<(Digest, Digest)> {
+    pub(super) fn compared_digest(&mut self, link: u32) -> Option<(Digest, Digest)> {
         let is_standalone = self.distro.as_deref().is_none_or(|distro| distro.is_standalone);
         (!is_standalone).then(|| self.record_digest(link))
     }

@@ -69,6 +69,18 @@ impl Removals {
         }
     }
 
+    /// Give each removal another key. Return the new keys by the old ones.
+    pub(super) fn rekey(&mut self, mut key_of: impl FnMut(&Removal) -> Digest) -> HashMap<Digest, Digest, FixedState> {
+        let mut new_keys = HashMap::default();
+        for (old, (number, removal)) in std::mem::take(&mut self.table) {
+            let key = key_of(&removal);
+            self.order.insert(number, key);
+            self.table.insert(key, (number, removal));
+            new_keys.insert(old, key);
+        }
+        new_keys
+    }
+
     pub(super) fn get(&self, key: Digest) -> Option<&Removal> {
         self.table.get(&key).map(|(_, removal)| removal)
     }

@@ -234,7 +234,7 @@ impl Connection {
                         state,
                         self.id,
                         inner.call,
-                        (&self.remote_ip, self.port),
+                        (&self.remote_ip, self.port, self.tls.is_some()),
                         &inner.engine.request(),
                         context,
                     );
@@ -435,7 +435,8 @@ impl Connection {
             return;
         }
         inner.waits_for = WaitsFor::Nothing;
-        let outcome = http::route(state, self.id, call, (&self.remote_ip, self.port), &inner.engine.request(), context);
+        let source = (&*self.remote_ip, self.port, self.tls.is_some());
+        let outcome = http::route(state, self.id, call, source, &inner.engine.request(), context);
         inner.take(outcome, state);
         self.drive_http(state);
     }

@@ -11,7 +11,7 @@ const PRIVATE_SUFFIXES: [&str; 7] = [".localhost", ".local", ".internal", ".lan"
 /// The web console sends this header with each request.
 pub const CONSOLE_HEADER: &str = "x-nacos-console";
 
-/// Origins of web pages that may send changes, in addition to the pages that this node serves.
+/// Origins of web pages that may use this node, in addition to the pages that this node serves.
 #[derive(Debug)]
 pub struct Origins {
     allowed: Vec<String>,
@@ -20,6 +20,31 @@ pub struct Origins {
 impl Origins {
     pub fn new(allowed: Vec<String>) -> Self {
         Self { allowed }
+    }
+
+    /// Return whether a page may have sent the request under its own host name, so that it can read the response.
+    pub fn may_be_rebound(&self, request: &Request<'_>) -> bool {
+        request.is_like_plain_browser()
+            && request.header("host").is_some_and(|host| is_rebound(None, host) && !self.allows_host(host))
+    }
+
+    /// Return whether a page of another site may have sent a request that has no mark of a page, such as that for an
+    /// image. The page can leave out `Referer`, so a request without one passes only under an allowed host.
+    pub fn may_be_embedded(&self, request: &Request<'_>) -> bool {
+        if !request.is_like_plain_browser() || request.is_from_page() || request.header(CONSOLE_HEADER).is_some() {
+            return false;
+        }
+        let hosts = ["host", "x-forwarded-host"].map(|name| request.header(name));
+        match request.header("referer").and_then(host_of).and_then(|rest| rest.split('/').next()) {
+            Some(page) => !hosts.contains(&Some(page)) && !self.allows_host(page),
+            None => !hosts[0].is_some_and(|host| self.allows_host(host)),
+        }
+    }
+
+    /// A proxy may have dropped the port from `host`.
+    fn allows_host(&self, host: &str) -> bool {
+        let mut allowed = self.allowed.iter().filter_map(|origin| host_of(origin));
+        allowed.any(|allowed| allowed.eq_ignore_ascii_case(host) || without_port(allowed).eq_ignore_ascii_case(host))
     }
 
     /// Return whether a web page of another site sent the request.
@@ -56,17 +81,20 @@ fn host_of(origin: &str) -> Option<&str> {
     origin.split_once("://").map(|(_, host)| host)
 }
 
+fn without_port(host: &str) -> &str {
+    match host.rsplit_once(':') {
+        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
+        _ => host,
+    }
+}
+
 /// Return whether a page may have been loaded from another server under a name that now resolves to this node (DNS
 /// rebinding). This cannot happen over TLS, because the certificate of a proxy confirms the name.
 fn is_rebound(origin: Option<&str>, host: &str) -> bool {
     if origin.is_some_and(|origin| origin.starts_with("https://")) {
         return false;
     }
-    let host = origin.and_then(host_of).unwrap_or(host);
-    let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
-        _ => host,
-    };
+    let name = without_port(origin.and_then(host_of).unwrap_or(host));
     let name = name.trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
     let is_private = !name.contains('.') || PRIVATE_SUFFIXES.iter().any(|end| name.ends_with(end));
     !is_private && name.parse::<IpAddr>().is_err()

@@ -137,7 +137,7 @@ pub(crate) fn route(
     state: &mut State,
     connection: ConnectionId,
     call: CallId,
-    (remote_ip, port): (&str, Port),
+    (remote_ip, port, has_tls): (&str, Port, bool),
     request: &Request<'_>,
     context: RoutingContext,
 ) -> Outcome {
@@ -205,6 +205,11 @@ pub(crate) fn route(
             return refuse_parameters(state, &format!("{STRAY_NAME}: {name:?}"));
         }
     }
+    let is_rebound = !has_tls && needs_no_token(&call) && state.fixed.origins.may_be_rebound(request);
+    // On other addresses, applications use any host name, and some of them send the headers of a browser.
+    if is_rebound && state.fixed.is_loopback_only && !is_check(&call) {
+        return refuse_host(state, request);
+    }
     let mut denied = None;
     let is_served = !matches!(call.sender, Sender::Unknown)
         && state.stores.ready
@@ -223,7 +228,8 @@ pub(crate) fn route(
         }
         state.body.clear();
     }
-    let delegated = describe(state, &call, denied);
+    let mut delegated = describe(state, &call, denied);
+    delegated.is_foreign |= is_rebound || (!has_tls && may_be_embedded(state, &call));
     let event = if is_served { publications::delegate_http(state, &call, delegated) } else { Event::Http(delegated) };
     state.events.push(event);
     Outcome::Delegated
@@ -263,10 +269,18 @@ fn changes_something(request: &Request<'_>) -> bool {
 
 /// Return whether a web page of another site sent the request.
 fn is_foreign(state: &State, call: &Call<'_>) -> bool {
-    state
-        .fixed
-        .origins
-        .is_foreign(call.request, matches!(call.sender, Sender::Trusted | Sender::Application(_)) && !call.is_local)
+    state.fixed.origins.is_foreign(call.request, needs_no_token(call))
+}
+
+fn needs_no_token(call: &Call<'_>) -> bool {
+    matches!(call.sender, Sender::Trusted | Sender::Application(_)) && !call.is_local
+}
+
+/// See `Origins::may_be_embedded`. A page has no token, but its browser adds basic authentication.
+fn may_be_embedded(state: &State, call: &Call<'_>) -> bool {
+    let is_added_by_browser = |header| bearer(header).is_none();
+    state.fixed.origins.may_be_embedded(call.request)
+        && (needs_no_token(call) || call.request.header("authorization").is_some_and(is_added_by_browser))
 }
 
 /// Return whether a user has registered or removed an instance through a route that applications do not use.
@@ -294,6 +308,16 @@ fn refuse_page(state: &mut State, request: &Request<'_>) -> Outcome {
     let message = format!(
         "Web pages of another site ({origin}) must not change data of this server. If you trust this page, allow its \
          origin with --allowed-origins."
+    );
+    responses::error_page(&mut state.body, 403, "Forbidden", &message, request.path, state.now_ms);
+    Outcome::Response(responses::FORBIDDEN_JSON)
+}
+
+fn refuse_host(state: &mut State, request: &Request<'_>) -> Outcome {
+    let host = request.header("host").unwrap_or_default();
+    let message = format!(
+        "Web pages must not use this server under the name {host}. If this name is yours, allow it with \
+         --allowed-origins http://{host}"
     );
     responses::error_page(&mut state.body, 403, "Forbidden", &message, request.path, state.now_ms);
     Outcome::Response(responses::FORBIDDEN_JSON)
