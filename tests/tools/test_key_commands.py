@@ -81,6 +81,19 @@ def test_value_from_stdin_is_not_printed_under_a_misspelled_key(server):
     assert (done.code, "Hunter2x" in done.out + done.err, "is not masked" in done.err) == (0, False, True)
 
 
+@pytest.mark.parametrize("options", ["", "--json", "--dry-run", "--dry-run --json"])
+@pytest.mark.parametrize("source", ["-", "--file secret"])
+@pytest.mark.parametrize("value", ["Hunter2x", "mysql://Hunter2x:Xk29fjq81z@db/shop"])
+def test_value_from_a_file_or_stdin_is_in_no_output(server, tmp_path, value, source, options):
+    (tmp_path / "secret").write_text(value)
+    for pool in (6, 7):  # the second time, the value is an unchanged line beside the change
+        done = run(f"set a.yaml db.pool {pool} db.jwt {source} {options}", value)
+        assert (done.code, "Hunter2x" in done.out + done.err) == (0, False)
+    assert (value in server.config.get("a.yaml").text) is ("--dry-run" not in options)
+    done = type_in(f"value set jwt - {options}", value, piped=SCRIPT)
+    assert (done.code, "Hunter2x" in done.out + done.err) == (0, False)
+
+
 @pytest.mark.parametrize("words", ["", "a", "a=Hunter2 b=2", "a 1 Hunter2", "a 1 a 2", "a - b -", "a 1 --file f"])
 def test_wrong_usage_changes_and_quotes_nothing(server, capsys, words):
     with pytest.raises(SystemExit, match="2"):

@@ -22,7 +22,7 @@ from nacos_core.client.spelling import option
 from nacos_core.errors import CasMismatch, ConfigRefused
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.admission import check_edits
-from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import Edited, edit_keys
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
@@ -132,6 +132,7 @@ class LocalKeys:
     async def _parse(self, found: StoredConfig) -> KeyedContent:
         stored = StoredContent(found.content, found.type or DEFAULT_TYPE, found.values)
         format = choose_format(self._data_id, stored.type)
+        check_has_keys(self._data_id, stored)
         known = await find_hidden_lines(self._remote, self._data_id, self._group, found)
         return await run_sync(KeyedContent, stored, format, known)
 

@@ -8,7 +8,7 @@ from nacos_core.common.suggestions import guess_of
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.keys import outline
 from nacos_core.formats.keys.checks import check_result
-from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
+from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent, check_has_keys
 from nacos_core.formats.keys.names import list_sections, relax, split_item
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
@@ -31,6 +31,8 @@ class Pair:
         self.format = choose_format(data_id, target.type)
         if (other := format_of(data_id, source.type)) != self.format:
             raise Uncertain(f"the source is {other}, and the target is {self.format}")
+        check_has_keys(data_id, source)
+        check_has_keys(data_id, target)
         self._source = KeyedContent(source, self.format, known, "the source")
         self._target = KeyedContent(target, self.format, known, "the target")
         extra = (each for each in self._target.settings.values() if each.key not in self._source.settings)

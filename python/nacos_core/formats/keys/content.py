@@ -9,12 +9,18 @@ from nacos_core.common.suggestions import guess_of
 from nacos_core.formats.keys.names import split_item
 from nacos_core.formats.keys.outline import Setting, Uncertain
 from nacos_core.formats.keys.reading import StoredContent, read_outline
-from nacos_core.formats.masking.hiding import MASK
+from nacos_core.formats.masking.hiding import MASK, is_named_secret
 from nacos_core.formats.masking.secret_values import UNREAD, Secret, read_secrets
 from nacos_core.results.keys import ConfigKey, KeyChange
 
 OPENING: Final = "${{"
 HAS_REFERENCE: Final = "a plain text would replace a reference: change the named value instead"
+
+
+def check_has_keys(data_id: str, stored: StoredContent) -> None:
+    """Raise ``Uncertain`` for a lone secret. As properties, it would be read and shown as a key."""
+    if is_named_secret(stored.content, stored.type, data_id):
+        raise Uncertain("the content is a single secret, which has no keys")
 
 
 class KeyedContent:

@@ -9,7 +9,7 @@ import msgspec
 
 from nacos_core.formats.difference import unified
 from nacos_core.formats.keys import messages
-from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
 from nacos_core.formats.keys.outline import Uncertain
@@ -36,6 +36,7 @@ def _read(asked: Question, version: Stored) -> KeyedContent:
         stored = StoredContent(version.content.decode(), version.type, version.is_template)
     except UnicodeDecodeError:
         raise Uncertain("the content is not UTF-8") from None
+    check_has_keys(asked.data_id, stored)
     return _keep(asked, _kept.get((stored, format, asked.known)) or KeyedContent(stored, format, asked.known))
 
 

@@ -13,6 +13,7 @@ from itertools import repeat
 from typing import Final, TypeAlias
 
 from nacos_core.formats.difference import unified
+from nacos_core.formats.masking.secret_names import Role, find_role, is_secret
 from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.formats.references import REFERENCE
 
@@ -30,6 +31,8 @@ _PASTED: Final = "1_pasted_mask"
 _REFERRED: Final = "1_____named_value"
 
 _mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
+_has_extension = re.compile(r"\.(?:ya?ml|properties|json|xml|html?|toml|ini|conf|cfg|env)\Z", re.IGNORECASE).search
+_is_one_word = re.compile(r"(?![{\[<].*[}\]>]\Z)\S++").fullmatch
 
 Finder: TypeAlias = Callable[[str, str, str, Collection[str]], list[Secret]]
 
@@ -136,6 +139,16 @@ def writes_mask(old: str, new: str, type: str, data_id: str, old_type: str = "",
     return bool(copied - _count_masked_lines(old) and _count_places(old_secrets) - kept)
 
 
+def is_named_secret(content: str, type: str, data_id: str) -> bool:
+    """Return whether the data id is the key of a secret, and the content its value, as Seata stores its settings."""
+    role, value = find_role(data_id.removesuffix(".txt")), content.strip()
+    if _has_extension(data_id) or not is_secret(role, value) or REFERENCE.fullmatch(value):
+        return False
+    if type in ("", "text"):  # `token-service` may be a whole document
+        return role is Role.SECRET or bool(_is_one_word(value))
+    return bool(_is_one_word(value)) and "=" not in value.rstrip("=")  # otherwise it has keys of its own
+
+
 def _is_pasted(secret: Secret) -> bool:
     return any(part.lstrip().startswith(_PASTED) for part in secret.value.split(_REFERRED))
 
@@ -151,6 +164,8 @@ def _count_masked_lines(marked: str) -> Counter[str]:
 def _find(content: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:
     if content and (data_id.startswith("cipher-") or len(content) > HIDING_CHARACTERS_MAX):
         return [Secret(0, len(content), 0, content)]
+    if is_named_secret(content, type, data_id):
+        return [Secret(0, len(content.rstrip("\r\n")), 0, content)]
     return read_secrets(content, type, known)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 import click
+from msgspec.structs import replace
 
 import nacos_core
 from nacos_core.client.administration.notes import count_of, format_time
@@ -23,10 +24,11 @@ if TYPE_CHECKING:
 
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
-    from nacos_core.results.keys import ConfigKey, KeyEvent, KeysChanged
+    from nacos_core.results.keys import ConfigKey, KeyChange, KeyEvent, KeysChanged
     from nacos_core.tools.shared.printer import Printer
 
 _SHOWN_CHARACTERS: Final = 200
+_UNMASKED: Final = "not masked: all viewers can see it"
 _NAMED_COUNT: Final = 5
 """Keys that the sentence about a change names. Beyond that, it counts them."""
 
@@ -112,7 +114,8 @@ def set_keys(
     values = read_values(out, words, file, keeps_line_break=keep_line_break)
     choice["spelling"] = choice["spelling"] or "auto"
     change = client.keys.set(data_id, values, **choice, **terms)
-    private = [key for key, word in zip(words[::2], words[1::2], strict=False) if word == "-"]
+    typed = {key for key, word in zip(words[::2], words[1::2], strict=False) if word != "-"}
+    private = [key for key in values if key not in typed]
     _report(out, client, data_id, change, [*values, *choice["remove"]], private)
 
 
@@ -155,13 +158,11 @@ def _report(
     keys: Sequence[str],
     private: Sequence[str] = (),
 ) -> None:
-    """Print the result. The keys of ``private`` came from stdin, so their values probably must not reach a log."""
+    """Print the result. The values of the keys in ``private`` came from stdin or a file, and must not reach a log."""
     done = settle(out, client, change)
-    unmasked = [each.key for each in done.changes if each.key in private and each.after and not each.after.is_hidden]
-    if unmasked:
-        out.note(f"no difference is printed, because the value of {unmasked[0]} is not masked: all viewers can see it")
-    else:
-        out.patch(done.difference.split("\n")[:-1])
+    if private:
+        done = _withhold(out, done, {*keys} - {*private}, private)
+    out.patch(done.difference.split("\n")[:-1])
     changed = [each.key for each in done.changes] or keys
     names = ", ".join(changed) if len(changed) <= _NAMED_COUNT else count_of(len(changed), "key")
     texts = {
@@ -171,6 +172,24 @@ def _report(
     }
     fields = {"changes": done.changes, "difference": done.difference, "warnings": change.warnings}
     report_change(out, change, dict(fields), texts[change.state])
+
+
+def _withhold(out: Printer, done: KeysChanged, public: set[str], private: Sequence[str]) -> KeysChanged:
+    """Mask all keys but the public ones. The server may spell a key differently, or mask only a part of a value."""
+    from nacos_core.formats.masking.hiding import CHANGED_MASK, MASK, NEW_MASK  # it takes long to import
+
+    def mask(each: KeyChange) -> KeyChange:
+        before, after = (it and replace(it, value=MASK, is_hidden=True) for it in (each.before, each.after))
+        return replace(each, before=before, after=after)
+
+    written = [each.after for each in done.changes if each.key not in public and each.after]
+    unmasked = [each for each in written if each.value not in (MASK, CHANGED_MASK, NEW_MASK)]
+    if unmasked:
+        how = "masked only in part: all viewers can see the rest" if unmasked[0].is_hidden else _UNMASKED
+        out.note(f"no difference is printed, because the value of {unmasked[0].key} is {how}")
+    elif len(written) >= len(private):  # otherwise an unchanged value may stand beside a changed line
+        return done
+    return replace(done, changes=[each if each.key in public else mask(each) for each in done.changes], difference="")
 
 
 def _show(key: ConfigKey | None) -> str:
