@@ -1500,6 +1500,8 @@ class Distro:
         `alone`: no other node will ever compare its records with these, so no digests are computed.
         `move_grace_ms`: how long `expect_move` keeps instances.
         """
+    def rekey(self, digest_key: bytes) -> None:
+        """Compute all digests of instances, and the responsible members, with another key of 16 bytes."""
     def expect_move(self, connection: int, now_ms: int) -> None:
         """Keep the instances of a client that was asked to connect to another node.
 
@@ -1708,6 +1710,7 @@ class Hub:
         udp_push: bool = True,
         retired: Sequence[tuple[str, str]] = ...,
         allowed_origins: Sequence[str] = ...,
+        is_loopback_only: bool = False,
         context_path: str | None = None,
         shows_traffic: bool = False,
         threads_count: int = 1,
@@ -1722,7 +1725,8 @@ class Hub:
                 routes nor gRPC requests need a token.
             udp_push: whether list requests may subscribe to UDP pushes.
             retired: method and path of retired routes, which are always delegated to Python.
-            allowed_origins: origins of web pages that may send changes.
+            allowed_origins: origins of web pages that may use this node.
+            is_loopback_only: refuse browsers that use a public host name without a login.
             context_path: path that stands for ``/nacos`` in requests; empty for the root.
             shows_traffic: emit an event for every request and push before it is handled, for tests of clients.
             threads_count: number of threads that serve the clients of a reactor. With 1, the caller of ``turn`` does.
@@ -2168,8 +2172,8 @@ def unpack(packed: bytes) -> list[tuple[int, bytes]]:
 class MemberTls:
     """TLS between members, with a key that each of them derives from the cluster secret."""
 
-    def __new__(cls, seed: bytes) -> MemberTls:
-        """Create the settings. `seed` has 32 bytes."""
+    def __new__(cls, seed: bytes, old_seed: bytes | None = None) -> MemberTls:
+        """Create the settings. Seeds have 32 bytes. Accepted connections may also use `old_seed`."""
     def open(self, *, dialling: bool) -> TlsSession: ...
 
 @final

@@ -287,6 +287,13 @@ def test_key_file_has_the_strictest_mode_that_the_node_can_read(more: str, mode:
 
 
 @pytest.mark.external
+def test_pods_get_an_old_cluster_secret_if_there_is_one() -> None:
+    source = {"secretKeyRef": {"name": "own", "key": "old-cluster-secret", "optional": True}}
+    variables = render_pod("auth.existingSecret=own")["containers"][0]["env"]
+    assert {"name": "NACOS_CORE_OLD_CLUSTER_SECRET", "valueFrom": source} in variables
+
+
+@pytest.mark.external
 def test_secret_lasts_as_long_as_the_volumes() -> None:
     assert of_kind(render(), "Secret")[0]["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
     assert "annotations" not in of_kind(render("--set", "persistence.enabled=false"), "Secret")[0]["metadata"]

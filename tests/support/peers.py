@@ -15,6 +15,7 @@ from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.handshake import Identity
 from nacos_core.consensus.peers.network import Connection, Network
 from nacos_core.consensus.peers.protocol import Protocol
+from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.peers.wire import Callbacks
 
@@ -107,7 +108,7 @@ class PeerNode:
         network: Network,
         node_id: str,
         *,
-        secret: bytes | None = SECRET,
+        secret: bytes | Secrets | None = SECRET,
         cluster_id: str = "",
         seed: int = 0,
         address: PeerAddress | None = None,
@@ -130,7 +131,7 @@ class PeerNode:
         self.peers = Peers(
             network=network,
             identity=lambda: Identity(node_id, str(self.address), self.cluster_id),
-            secret=secret,
+            secrets=secret if isinstance(secret, Secrets) else Secrets(secret),
             random_bytes=rng.randbytes,
             rng=rng,
             callbacks=self.callbacks,

@@ -12,7 +12,7 @@ auth:
   enabled: true
   # Secret with the keys admin-password (of the user nacos) and cluster-secret (16 characters or more). Without it, the
   # chart creates a secret with random values and keeps it as long as the volumes: also after `helm uninstall`.
-  # `helm template` and Argo CD need this secret.
+  # `helm template` and Argo CD need this secret. While cluster-secret changes, old-cluster-secret has its former value.
   existingSecret: ""
 
 tls:

@@ -26,6 +26,16 @@ OUTDATED: Final = Trouble(
     "`nacos-core cluster promote SITE --force` again, for the site that shall lead",
 )
 REPLACED_KIND: Final = "cluster_replaced"
+SECRET_KIND: Final = "secret_differs"
+
+
+def describe_mismatch(address: str) -> Trouble:
+    """Return the trouble of a member that has no secret in common with the one at this address."""
+    text = (
+        f"the cluster secret differs from that of {address}: give all members the same one. To change it, start "
+        "them with the former one as NACOS_CORE_OLD_CLUSTER_SECRET"
+    )
+    return Trouble(SECRET_KIND, text, (address,))
 
 
 def describe_replacement(address: str) -> Trouble:

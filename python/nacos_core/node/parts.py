@@ -329,6 +329,7 @@ class NodeParts:
             self.settings,
             settings,
             network=self._runtime.network,
+            rekey=self._hub.distro.rekey,
             joined=partial(self._remember, has_joined=True),
             random_bytes=self._random_bytes,
             supervisor=self._supervisor,

@@ -224,6 +224,26 @@ class MemberEncryption(msgspec.Struct, rename="camel"):
     status: EncryptionStatus
 
 
+class MemberSecret(msgspec.Struct, rename="camel"):
+    """The cluster secrets of one member, by their ids."""
+
+    address: str
+    secret: str | None = None
+    """Empty if it has none. None: it does not answer, or is older than 0.7.0."""
+    old_secret: str = ""
+    """The former secret, while this member accepts it."""
+    old_until: int | None = None
+    """When that ends by itself, in milliseconds since 1970."""
+
+
+class ClusterSecrets(msgspec.Struct, rename="camel"):
+    """The cluster secrets of all members."""
+
+    members: list[MemberSecret]
+    lacking: list[str]
+    """The addresses of the members that are not known to have the newest secret."""
+
+
 class ClusterEncryption(msgspec.Struct, rename="camel"):
     """The encryption of all members."""
 

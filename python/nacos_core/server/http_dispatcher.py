@@ -28,6 +28,10 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
+_FOREIGN: Final = (
+    "Pages of other sites must not send this request. To allow a page, or a browser under this host name, add its "
+    "origin to --allowed-origins."
+)
 _CUT_OFF: Final = (
     "Parameter '{}' is unknown and follows a content that was not encoded, so it is probably the rest of it. Nothing "
     "was changed. Encode the content (curl: --data-urlencode 'content@FILE' or -F 'content=<FILE')."
@@ -115,7 +119,7 @@ class HttpDispatcher:
         elif operation.endpoint.access == "identity":
             note_login(self._context, request)
         if request.is_foreign and operation.route.has_effect:
-            self._refuse(request, 403, "Pages of other sites must not send this request.")
+            self._refuse(request, 403, _FOREIGN)
         elif (name := _find_cut_off(request, operations)) is not None:
             self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
         else:

@@ -15,7 +15,7 @@ from nacos_core.settings.declaration import Option, show
 from nacos_core.settings.parsers import parse_path, parse_switch
 from nacos_core.settings.table import OPTIONS, Settings
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.system.secret import load_secret, parse_secret
+from nacos_core.system.secret import load_old_secret, load_secret, parse_secret
 from nacos_core.system.settings_file import read_file
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8
@@ -42,7 +42,8 @@ _FOR_COMMANDS: Final = (
 """Environment variables of clients, and of the commands that connect to a server."""
 SECRETS: Final = ("ADMIN_PASSWORD", "OIDC_CLIENT_SECRET", "LDAP_PASSWORD")
 """Environment variables with settings that cannot be given otherwise, because all users can read command lines."""
-OTHER_VARIABLES: Final = (*SECRETS, "CLUSTER_SECRET", "CONFIG", *_FOR_COMMANDS)
+_ALL_SECRETS: Final = (*SECRETS, "CLUSTER_SECRET", "OLD_CLUSTER_SECRET")
+OTHER_VARIABLES: Final = (*_ALL_SECRETS, "CONFIG", *_FOR_COMMANDS)
 """Environment variables beside the options."""
 LOOPBACK: Final = "127.0.0.1,::1"
 """Default listen addresses. Clients try both for ``localhost``."""
@@ -89,7 +90,8 @@ def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Setting
     _check_unknown(environment, chosen)
     chosen |= {name.lower(): environment.get(ENVIRONMENT_PREFIX + name) or None for name in SECRETS}
     secret = load_secret(chosen.get("cluster_secret_file"), environment, _logger.warning)
-    return Settings(**chosen, cluster_secret=secret)
+    old_secret = load_old_secret(chosen.get("old_cluster_secret_file"), environment, _logger.warning)
+    return Settings(**chosen, cluster_secret=secret, old_cluster_secret=old_secret)
 
 
 def from_arguments(plain: Settings, given: Mapping[str, object]) -> Settings:
@@ -107,11 +109,12 @@ def from_arguments(plain: Settings, given: Mapping[str, object]) -> Settings:
                 chosen[name] = parsers[name](list(value) if isinstance(value, tuple) else written)
             except ValueError as error:
                 raise SettingsError(f"{name} = {value!r}: {error}") from None
-    if (secret := chosen.get("cluster_secret")) is None:
-        secret = load_secret(chosen.get("cluster_secret_file"), {}, _logger.warning)
-    else:
-        secret = parse_secret(secret.encode() if isinstance(secret, str) else secret, "cluster_secret", _logger.warning)
-    return replace(plain, **chosen | {"cluster_secret": secret})
+    for name in ("cluster_secret", "old_cluster_secret"):
+        if (secret := chosen.get(name)) is None:
+            chosen[name] = load_secret(chosen.get(f"{name}_file"), {}, _logger.warning)
+        else:
+            chosen[name] = parse_secret(secret.encode() if isinstance(secret, str) else secret, name, _logger.warning)
+    return replace(plain, **chosen)
 
 
 def _command_defaults() -> dict[str, Any]:
@@ -156,7 +159,7 @@ def _read_file(name: str) -> dict[str, object]:
         path = parse_path(name)
     except ValueError as error:
         raise SettingsError(f"cannot read the settings file {name}: {error}") from None
-    return read_file(path, {option.name for option in OPTIONS}, ENVIRONMENT_PREFIX, (*SECRETS, "CLUSTER_SECRET"))
+    return read_file(path, {option.name for option in OPTIONS}, ENVIRONMENT_PREFIX, _ALL_SECRETS)
 
 
 def changed_options(settings: Settings) -> dict[str, str]:

@@ -79,7 +79,7 @@ class Settings:
         "",
         parsers.parse_origins,
         "LIST",
-        "origins of other web pages that may send changes",
+        "origins of other web pages that may use this node",
         is_list=True,
         more="See [users.md](users.md#web-pages)",
     )
@@ -216,6 +216,20 @@ class Settings:
         "FILE",
         "file with the secret shared by all members; also NACOS_CORE_CLUSTER_SECRET",
         is_common=True,
+    )
+    old_cluster_secret_file: Path | None = _CLUSTER.option(
+        None,
+        parsers.parse_path,
+        "FILE",
+        "file with the former secret, during a change; also NACOS_CORE_OLD_CLUSTER_SECRET",
+        more="See [tls.md](tls.md#change-the-cluster-secret)",
+    )
+    cluster_secret_overlap: timedelta = _CLUSTER.option(
+        timedelta(days=1),
+        parsers.parse_interval,
+        "INTERVAL",
+        "accept the former secret for this time after the first start with both",
+        shown="1d",
     )
     peer_port: int | None = _CLUSTER.option(
         None, number(1, 65_535), "PORT", "port for connections of other members", shown="HTTP port + 1001"
@@ -449,6 +463,7 @@ class Settings:
     # From the environment only, because all users can read command lines.
     admin_password: str | None = field(default=None, repr=False)
     cluster_secret: bytes | None = field(default=None, repr=False)
+    old_cluster_secret: bytes | None = field(default=None, repr=False)
     oidc_client_secret: str | None = field(default=None, repr=False)
     ldap_password: str | None = field(default=None, repr=False)
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 _DIGEST_KEY_FILE: Final = "digest.key"
-_DIGEST_KEY_BYTES: Final = 16
+DIGEST_KEY_BYTES: Final = 16
 
 
 def load_or_create(storage: "Storage", name: str, bytes_count: int, random_bytes: Callable[[int], bytes]) -> bytes:
@@ -35,5 +35,5 @@ def load_digest_key(
 ) -> bytes:
     """Return the key for the core's digests: the node's own, or the same on all members of a cluster."""
     if is_alone:
-        return load_or_create(storage, _DIGEST_KEY_FILE, _DIGEST_KEY_BYTES, random_bytes)
-    return digest_key(cluster_secret, _DIGEST_KEY_BYTES)
+        return load_or_create(storage, _DIGEST_KEY_FILE, DIGEST_KEY_BYTES, random_bytes)
+    return digest_key(cluster_secret, DIGEST_KEY_BYTES)

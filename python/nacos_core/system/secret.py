@@ -17,6 +17,7 @@ CLUSTER_SECRET_BYTES_MAX: Final = 4096
 
 
 SECRET_VARIABLE: Final = "NACOS_CORE_CLUSTER_SECRET"
+OLD_SECRET_VARIABLE: Final = "NACOS_CORE_OLD_CLUSTER_SECRET"
 _READABLE_BY_OTHERS: Final = stat.S_IRGRP | stat.S_IROTH
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/_-]+={0,2}")
 _NAMES: Final = {
@@ -48,6 +49,14 @@ def load_secret(file: Path | None, environment: Mapping[str, str], warn: Callabl
     if SECRET_VARIABLE in environment:
         return parse_secret(environment[SECRET_VARIABLE].encode(errors="surrogateescape"), SECRET_VARIABLE, warn)
     return None
+
+
+def load_old_secret(file: Path | None, environment: Mapping[str, str], warn: Callable[[str], None]) -> bytes | None:
+    """Load the secret that a change replaces, like ``load_secret``. An empty variable means none."""
+    if file is not None:
+        return read_secret_file(file, warn)
+    text = environment.get(OLD_SECRET_VARIABLE)
+    return parse_secret(text.encode(errors="surrogateescape"), OLD_SECRET_VARIABLE, warn) if text else None
 
 
 def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:

@@ -23,6 +23,14 @@ KINDS: Final = {
         "link_broken": Kind(
             "Two running members do not reach each other, in one direction or both.", "Repair the network between them."
         ),
+        "secret_differs": Kind(
+            "The node at the address of a member has another cluster secret, or only one of the two has a secret.",
+            "Give all members the same one ([details](tls.md#a-wrong-secret)).",
+        ),
+        "old_secret_ends": Kind(
+            "More than half of the overlap of two cluster secrets is over.",
+            "Give all members the new one, and [retire the old one](tls.md#change-the-cluster-secret).",
+        ),
         "no_spare": Kind(
             "Writes work, but the failure of one more member can stop them. This is always so with two voters.",
             "Keep three or more voters running and linked.",

@@ -9,10 +9,12 @@ class Trouble(msgspec.Struct, frozen=True):
     kind: str
     """A fixed name from ``trouble_kinds``. A newer member may report others."""
     text: str
-    """The problem and its remedy. It is a label of a metric and needs no login: no counters, and no secrets."""
+    """The problem and its remedy. It is a label of a metric and needs no login: no counters, and no input."""
     members: tuple[str, ...] = ()
     """Addresses of the members that the text names."""
     stops_serving: bool = False
     """The node refuses all clients while this trouble lasts."""
     origin: str = ""
     """Address of the member that has reported it; empty for this node."""
+    detailed_text: str = ""
+    """The text with input of clients. The console and the commands show it if the node has no logins at all."""

@@ -43,6 +43,8 @@ cluster remove 10.0.0.3:8848
 cluster transfer
 cluster finish-upgrade
 cluster resume
+cluster secret status
+cluster secret retire
 cluster promote east
 cluster unmerged
 cluster recover nacos-data

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from nacos_core.consensus.peers.encryption import EncryptedNetwork
+from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.errors import HandshakeRefused
 from support.peers import SECRET, MemoryNetwork, Note, PeerNode, Question, start, until
 
@@ -38,7 +39,7 @@ class Wiretap(MemoryNetwork):
 
 
 def encrypted(network: MemoryNetwork, *, is_required: bool = False, secret: bytes = SECRET) -> EncryptedNetwork:
-    return EncryptedNetwork(network, secret, is_required=is_required)
+    return EncryptedNetwork(network, Secrets(secret), is_required=is_required)
 
 
 async def exchange(one: PeerNode, other: PeerNode) -> None:

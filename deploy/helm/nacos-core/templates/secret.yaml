@@ -14,4 +14,7 @@ type: Opaque
 data:
   admin-password: {{ get $existing "admin-password" | default (randAlphaNum 24 | b64enc) | quote }}
   cluster-secret: {{ get $existing "cluster-secret" | default (randAlphaNum 32 | b64enc) | quote }}
+  {{- with get $existing "old-cluster-secret" }}
+  old-cluster-secret: {{ . | quote }}
+  {{- end }}
 {{- end }}

@@ -94,6 +94,8 @@ spec:
               valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: admin-password } }
             - name: NACOS_CORE_CLUSTER_SECRET
               valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: cluster-secret } }
+            - name: NACOS_CORE_OLD_CLUSTER_SECRET
+              valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: old-cluster-secret, optional: true } }
             {{- if .Values.tls.secret }}
             - { name: NACOS_CORE_TLS_CERT, value: /etc/nacos-core/tls/tls.crt }
             - { name: NACOS_CORE_TLS_KEY, value: /etc/nacos-core/tls/tls.key }

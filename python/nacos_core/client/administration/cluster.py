@@ -20,6 +20,7 @@ from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import OutcomeUnknown, SettingsError
 from nacos_core.results.cluster import (
     ClusterEncryption,
+    ClusterSecrets,
     ClusterStatus,
     MemberDetail,
     Promotion,
@@ -45,6 +46,7 @@ class Cluster:
     def __init__(self, remote: Remote) -> None:
         self._remote = remote
         self._sites = remote.lacking("this server has no sites: it is Nacos, or older than 0.4.0")
+        self._secrets = remote.lacking("this server has one cluster secret at most: it is Nacos, or older than 0.7.0")
         self._upgrades = remote.lacking(
             "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
         )
@@ -156,6 +158,14 @@ class Cluster:
                 return found
             await anyio.sleep(_POLL_SECONDS)
 
+    async def secrets(self) -> ClusterSecrets:
+        """Return the ids of the cluster secrets that each member accepts."""
+        return await self._secrets.get(f"{_PATH}/secret", ClusterSecrets)
+
+    async def retire_secret(self, *, force: bool = False) -> ClusterSecrets:
+        """End the old cluster secret, and return the state before. ``force`` cuts off members without the new one."""
+        return decode(await self._secrets.send("POST", f"{_PATH}/secret/retire", force=force), ClusterSecrets)
+
     async def diagnose(self) -> "dict[str, list[Finding]]":
         """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
         from nacos_core.client.diagnosis import diagnose
@@ -205,4 +215,6 @@ class BlockingCluster(FoundPart[Cluster]):
     save_unmerged = blocking(Cluster.save_unmerged)
     dismiss_unmerged = blocking(Cluster.dismiss_unmerged)
     encryption = blocking(Cluster.encryption)
+    secrets = blocking(Cluster.secrets)
+    retire_secret = blocking(Cluster.retire_secret)
     diagnose = blocking(Cluster.diagnose)

@@ -59,6 +59,11 @@ class DepartedOwners:
         self._timing = timing
         self._absences: dict[tuple[str, int], Absence] = {}
         self._awaited_until = -inf
+        self._held_until = -inf
+
+    def hold(self, now: float) -> None:
+        """Begin all grace periods again: the clients of any departed owner may be at a member with another secret."""
+        self._held_until = now + SILENT_GRACE_PERIODS_COUNT * self._timing.connection_grace_seconds
 
     def await_clients(self, until: float) -> None:
         """Extend the grace periods, because clients that are already connected may register again until this time."""
@@ -78,14 +83,15 @@ class DepartedOwners:
         if majority_since is None:
             return inf
         if absence.reason is Reason.SITE:
-            return max(absence.since, majority_since) + self._timing.site_grace_seconds
+            return max(max(absence.since, majority_since) + self._timing.site_grace_seconds, self._held_until)
         periods_count = SILENT_GRACE_PERIODS_COUNT if absence.is_silent else 1
         since, grace_seconds = max(absence.since, majority_since), self._timing.connection_grace_seconds
         awaited_until = min(self._awaited_until, since + AWAITED_GRACE_PERIODS_COUNT * grace_seconds)
-        return max(since + periods_count * grace_seconds, awaited_until)
+        return max(since + periods_count * grace_seconds, awaited_until, self._held_until)
 
     def shift(self, seconds: float) -> None:
         """Extend all grace periods by the time for which this node was paused."""
+        self._held_until += seconds
         self._absences = {
             key: Absence(absence.reason, absence.since + seconds, absence.is_silent)
             for key, absence in self._absences.items()
@@ -99,7 +105,7 @@ class DepartedOwners:
         effects: list[Effect] = []
         for owner in self._update_absences(now):
             absence = self._absences[owner.node_id, owner.incarnation]
-            if absence.reason in (Reason.SUPERSEDED, Reason.SITE):
+            if absence.reason in (Reason.SUPERSEDED, Reason.SITE) or now < self._held_until:
                 # The clients have reconnected. If they now deregister, their old publications must not be listed again.
                 self._records.drop_replaced(owner.node_id, owner.incarnation, now_ms)
             if not is_current:
@@ -127,7 +133,7 @@ class DepartedOwners:
     def _may_adopt(self, now: float) -> bool:
         # A majority that has just become visible may already have adopted them. Wait for its messages first.
         since = self._members.majority_since
-        return since is not None and now >= since + self._timing.suspicious_seconds
+        return since is not None and now >= max(since + self._timing.suspicious_seconds, self._held_until)
 
     def _adopt(self, owner: Owner, now_ms: int) -> int:
         # The core counts its usual beat timeout from the given time, so set the time ahead to get the address grace

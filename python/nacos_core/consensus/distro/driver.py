@@ -81,6 +81,7 @@ class DistroDriver:
         process_events: called after records of other nodes have changed, to notify subscribers.
         saved: the file in which this node stores all registrations.
         is_refused: returns whether the address of a member has refused the last connection.
+        has_mismatch: returns whether a member seems to run with another cluster secret.
     """
 
     def __init__(
@@ -96,7 +97,9 @@ class DistroDriver:
         wall_clock: "WallClock",
         is_refused: Callable[[str], bool] = lambda node_id: False,
         replaced_ids: Callable[[], set[str]] = set,
+        has_mismatch: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._has_mismatch = has_mismatch
         self._wall_clock = wall_clock
         self._is_refused = is_refused
         self._replaced_ids = replaced_ids
@@ -296,6 +299,8 @@ class DistroDriver:
         while True:
             with trio.move_on_at(self._machine.deadline) as self._timer:
                 await trio.sleep_forever()
+            if self._has_mismatch():
+                self._machine.departures.hold(trio.current_time())
             if not self.is_serving:
                 refused_ids = filter(self._is_refused, self._fixed_ids)
                 self._step(PeersStopped(frozenset(refused_ids) | self._replaced_ids()))
@@ -420,6 +425,7 @@ def make_driver(
         wall_clock=wall_clock,
         is_refused=cluster.is_refused,
         replaced_ids=cluster.replaced_ids,
+        has_mismatch=cluster.has_recent_mismatch,
     )
     cluster.set_distro(driver)
     cluster.listen(Relayed, driver.receive)

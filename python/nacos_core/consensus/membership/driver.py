@@ -27,7 +27,9 @@ from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
 from nacos_core.consensus.peers.declarations import Notice, NoticeEnvelope, Question, QuestionEnvelope, name_of, pack
 from nacos_core.consensus.peers.envelopes import Envelopes
 from nacos_core.consensus.peers.handshake import Identity as PeerIdentity
+from nacos_core.consensus.peers.mismatches import Mismatches
 from nacos_core.consensus.peers.network import TcpNetwork
+from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.raft.configuration import (
     AddMember,
@@ -45,6 +47,7 @@ from nacos_core.consensus.raft.state import Role, State
 from nacos_core.consensus.sites.guard import LINEAGE_VERSION, EraGuard, EraRefused, WithLineage
 from nacos_core.consensus.sites.lineage import Lineage
 from nacos_core.consensus.sites.placement import SITES_VERSION
+from nacos_core.consensus.troubles import describe_mismatch
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
 from nacos_core.system.troubles import Trouble
@@ -128,6 +131,9 @@ class ClusterDriver(Listener):
         self._node_id = node_id
         self._own = own
         self._peers = peers
+        self.secrets = peers.secrets
+        self.has_recent_mismatch = peers.has_recent_mismatch
+        self._contacts = {each.peer_address: each.name for each in (*listed, join, *former) if each is not None}
         self._envelopes = Envelopes(peers)
         self._enrolment = Enrolment(
             node_id=node_id,
@@ -221,7 +227,16 @@ class ClusterDriver(Listener):
 
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
-        return self._enrolment.troubles() + self.era_guard.troubles()
+        return self._list_mismatches() + self._enrolment.troubles() + self.era_guard.troubles()
+
+    def _list_mismatches(self) -> list[Trouble]:
+        if not (found := self._peers.mismatches.find(trio.current_time())):
+            return []
+        names, configuration = dict(self._contacts), self._state.configuration
+        for each in self._peers.states():
+            if configuration is not None and (member := configuration.find(each.node_id)) is not None:
+                names[each.address] = member.address
+        return [describe_mismatch(name) for name in sorted({names[each] for each in found if each in names})]
 
     def listen(self, kind: type[Notice], handler: Callable[[str, Any], None]) -> None:
         """Register a handler for a type of notice. Its arguments are the id of the sender and the notice."""
@@ -557,16 +572,26 @@ def make_driver(
     storage: "Storage",
     wall_clock: "WallClock",
     run_in_thread: "ThreadRunner",
+    rekey: Callable[[bytes], None],
 ) -> "tuple[ClusterDriver, PeerListener]":
     """Open the port for peers, and create the driver of a node that has some or may get some."""
     own = cluster_settings.own
-    network = network or _tcp_network(settings)
+    secrets = Secrets(
+        settings.cluster_secret,
+        settings.old_cluster_secret,
+        overlap_ms=round(settings.cluster_secret_overlap.total_seconds() * 1000),
+        storage=storage,
+        wall_clock=wall_clock,
+        rekey=rekey,
+    )
+    network = network or _tcp_network(settings, secrets)
     listener = network.listen(PeerAddress(settings.host, own.peer_port))
     resources.callback(listener.close)
     make_peers = partial(
         Peers,
         network=network,
-        secret=settings.cluster_secret,
+        secrets=secrets,
+        mismatches=Mismatches(),
         random_bytes=random_bytes,
         rng=random.Random(random_bytes(8)),
         supervisor=supervisor,
@@ -597,9 +622,9 @@ def make_driver(
     return driver, listener
 
 
-def _tcp_network(settings: "Settings") -> "Network":
+def _tcp_network(settings: "Settings", secrets: Secrets) -> "Network":
     if settings.cluster_secret is None:
         return TcpNetwork()
     from nacos_core.consensus.peers.encryption import EncryptedNetwork
 
-    return EncryptedNetwork(TcpNetwork(), settings.cluster_secret, is_required=settings.cluster_tls == "required")
+    return EncryptedNetwork(TcpNetwork(), secrets, is_required=settings.cluster_tls == "required")

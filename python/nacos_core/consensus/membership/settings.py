@@ -76,6 +76,10 @@ def _check_links(settings: "Settings", members: list[Member], *, may_span_machin
     """Raise ``SettingsError`` if these members must not be connected with these settings."""
     if settings.cluster_tls == "required" and settings.cluster_secret is None:
         raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
+    if settings.old_cluster_secret is not None and settings.cluster_secret in (None, settings.old_cluster_secret):
+        raise SettingsError(
+            f"the old cluster secret needs a different new one: give it with --cluster-secret-file or {SECRET_VARIABLE}"
+        )
     if not may_span_machines and not all(is_loopback_host(member.host) for member in members):
         raise SettingsError(
             "a cluster of several Windows machines is not supported, because its durability is untested: run a single "

@@ -1,6 +1,7 @@
 """Outgoing connections to peers: one for a single request, or a permanent one to a member."""
 
 import logging
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
@@ -8,6 +9,8 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.peers.address_book import AddressBook, host_of
 from nacos_core.consensus.peers.back_off import BackOff
+from nacos_core.consensus.peers.handshake import SECRET_REFUSALS
+from nacos_core.consensus.peers.mismatches import Mismatches, SecretDiffers
 from nacos_core.consensus.peers.wire import Wire
 from nacos_core.errors import HandshakeRefused, PeerUnreachable
 
@@ -20,6 +23,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.addresses import PeerAddress
     from nacos_core.consensus.peers.handshake import Handshake
     from nacos_core.consensus.peers.network import Connection, Network
+    from nacos_core.consensus.peers.secrets import Secrets
     from nacos_core.consensus.peers.wire import Callbacks
 
 _logger = logging.getLogger(__name__)
@@ -37,6 +41,11 @@ class _Opened(NamedTuple):
     connection: "Connection"
 
 
+def make_refusal(reason: str) -> HandshakeRefused:
+    """Return the error for a reason that one side of a handshake has given."""
+    return (SecretDiffers if reason in SECRET_REFUSALS else HandshakeRefused)(reason)
+
+
 async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
     """Run a handshake to its end. There is no time limit. The stream stays open even after a failure.
 
@@ -49,7 +58,7 @@ async def run_handshake(connection: "Connection", handshake: "Handshake") -> Non
         if output:
             await connection.stream.send_all(output)
         if handshake.refusal:
-            raise HandshakeRefused(handshake.refusal)
+            raise make_refusal(handshake.refusal)
         if handshake.peer is not None:
             return
         data = await connection.stream.receive_some(handshake.bytes_wanted)
@@ -73,7 +82,10 @@ class Dialler:
         frame_type: object,
         callbacks: "Callbacks",
         book: AddressBook,
+        secrets: "Secrets",
+        mismatches: Mismatches,
     ) -> None:
+        self._secrets, self._mismatches = secrets, mismatches
         self._network = network
         self._book = book
         self._new_handshake = new_handshake
@@ -98,9 +110,24 @@ class Dialler:
             return wire.peer.node_id == node_id if node_id else host_of(wire.peer.address) == address.host
 
         ips = self._book.find(address.host)
-        wire, connection = await (self._open_any(address, ips, is_wanted) if ips else self._open_at(address))
+        try:
+            wire, connection = await (self._open_any(address, ips, is_wanted) if ips else self._open_at(address))
+        except PeerUnreachable as error:
+            self._mismatches.note(address, error, trio.current_time())
+            raise
+        self._mismatches.note(address, None, trio.current_time())
+        if not wire.is_valid():  # the secrets have changed while the other attempts were closed
+            wire.end()
         if is_wanted(wire):
             self._book.note(address.host, host_of(connection.remote))
+        return wire
+
+    def make_wire(self, connection: "Connection", handshake: "Handshake") -> Wire:
+        """Return the wire after a successful handshake of either side. See ``Secrets.settle`` for the exceptions."""
+        assert handshake.peer is not None, "a successful handshake identifies the peer"
+        key = self._secrets.settle(handshake)
+        wire = Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks)
+        wire.is_valid = partial(self._secrets.is_valid, handshake.secret, key)
         return wire
 
     async def _open_any(
@@ -156,25 +183,39 @@ class Dialler:
         return result
 
     async def _open_at(self, address: "PeerAddress") -> _Opened:
+        connection = await self._connect(address)
+        try:
+            return await self._prove(address, connection, uses_old=connection.has_old_secret)
+        except SecretDiffers:
+            if self._secrets.old is None or connection.has_old_secret:
+                raise
+        return await self._prove(address, await self._connect(address), uses_old=True)
+
+    async def _connect(self, address: "PeerAddress") -> "Connection":
         try:
             with trio.fail_after(limits.PEER_DIAL_SECONDS):
-                connection = await self._network.dial(address)
+                return await self._network.dial(address)
         except trio.TooSlowError:
             raise PeerUnreachable(f"{address} does not accept connections") from None
         except OSError as error:
             kind = DialRefused if isinstance(error, ConnectionRefusedError) else PeerUnreachable
             raise kind(f"{address} cannot be reached: {error.strerror or error}") from None
+
+    async def _prove(self, address: "PeerAddress", connection: "Connection", *, uses_old: bool) -> _Opened:
         handshake = self._new_handshake(connection.is_local)
         try:
+            if uses_old:
+                if self._secrets.old is None:
+                    raise SecretDiffers("the old cluster secret has just ended")
+                handshake.secret = self._secrets.old
             with trio.fail_after(limits.PEER_HANDSHAKE_SECONDS):
                 await run_handshake(connection, handshake)
-            assert handshake.peer is not None, "a successful handshake identifies the peer"
-            return _Opened(Wire(connection.stream, handshake.peer, self._frame_type, self._callbacks), connection)
+            return _Opened(self.make_wire(connection, handshake), connection)
         except BaseException as error:
             await trio.aclose_forcefully(connection.stream)
             match error:
                 case HandshakeRefused():
-                    raise HandshakeRefused(f"{address}: refused: {error}") from None
+                    raise type(error)(f"{address}: refused: {error}") from None
                 case trio.TooSlowError():
                     raise PeerUnreachable(f"{address} does not answer as a peer") from None
                 case trio.BrokenResourceError() | trio.ClosedResourceError():

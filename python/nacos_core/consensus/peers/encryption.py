@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core._core import MemberTls, TlsSession
+from nacos_core.consensus.peers.dialler import make_refusal
+from nacos_core.consensus.peers.mismatches import SecretDiffers
 from nacos_core.consensus.peers.tcp_stream import SendNowait, find_send_nowait, receive_all
 from nacos_core.errors import HandshakeRefused
 from nacos_core.limits import PEER_RECEIVE_BYTES
@@ -19,6 +21,7 @@ from nacos_core.limits import PEER_RECEIVE_BYTES
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.addresses import PeerAddress
     from nacos_core.consensus.peers.network import Connection, Handler, Listener, Network
+    from nacos_core.consensus.peers.secrets import Secrets
 
 _RECORD_TYPES: Final = range(0x14, 0x18)
 """First byte of a TLS record. Frames without encryption begin with 0 or 1, the highest byte of their length."""
@@ -29,13 +32,17 @@ class EncryptedNetwork:
     """A network that encrypts connections, except those within one machine.
 
     Args:
-        secret: the cluster secret.
         is_required: refuse members that do not encrypt, and encrypt even within one machine.
     """
 
-    def __init__(self, network: "Network", secret: bytes, *, is_required: bool) -> None:
+    def __init__(self, network: "Network", secrets: "Secrets", *, is_required: bool) -> None:
         self._network = network
-        self._tls = MemberTls(hmac.digest(secret, b"member tls", "sha256"))
+        assert secrets.current is not None, "the keys are derived from a secret"
+        self._secrets = secrets
+        self._tls = self._old_tls = self._both_tls = MemberTls(_derive_seed(secrets.current))
+        if secrets.old is not None:
+            self._old_tls = MemberTls(_derive_seed(secrets.old))
+            self._both_tls = MemberTls(_derive_seed(secrets.current), _derive_seed(secrets.old))
         self._is_required = is_required
         self._encrypted: set[PeerAddress] = set()
         """Members that have used encryption. They must go on: an attacker could pretend that they are too old."""
@@ -46,10 +53,18 @@ class EncryptedNetwork:
         Raises:
             HandshakeRefused: the other side has another secret, or does not encrypt although it must.
         """
+        try:
+            return await self._dial(address, self._tls)
+        except SecretDiffers:
+            if self._secrets.old is None:
+                raise
+        return (await self._dial(address, self._old_tls))._replace(has_old_secret=True)
+
+    async def _dial(self, address: "PeerAddress", tls: MemberTls) -> "Connection":
         connection = await self._network.dial(address)
         if connection.is_local and not self._is_required:
             return connection
-        stream = TlsStream(connection.stream, self._tls.open(dialling=True), refuse_plain_text=_NotEncrypted)
+        stream = TlsStream(connection.stream, tls.open(dialling=True), refuse_plain_text=_NotEncrypted)
         try:
             await stream.prove()
         except _NotEncrypted:
@@ -59,7 +74,7 @@ class EncryptedNetwork:
             return (await self._network.dial(address))._replace(has_declined_tls=True)
         except HandshakeRefused as error:
             await trio.aclose_forcefully(stream)
-            raise HandshakeRefused(f"{address}: refused: {error}") from None
+            raise type(error)(f"{address}: refused: {error}") from None
         except trio.BrokenResourceError as error:
             await trio.aclose_forcefully(stream)
             raise OSError(0, str(error)) from None
@@ -71,15 +86,22 @@ class EncryptedNetwork:
 
     def listen(self, address: "PeerAddress") -> "EncryptedListener":
         """See ``Network.listen``."""
-        return EncryptedListener(self._network.listen(address), self._tls, is_required=self._is_required)
+        return EncryptedListener(self._network.listen(address), self._accept, is_required=self._is_required)
+
+    def _accept(self) -> TlsSession:
+        return (self._tls if self._secrets.old is None else self._both_tls).open(dialling=False)
+
+
+def _derive_seed(secret: bytes) -> bytes:
+    return hmac.digest(secret, b"member tls", "sha256")
 
 
 class EncryptedListener:
     """Accepts encrypted connections, and others unless ``is_required``."""
 
-    def __init__(self, listener: "Listener", tls: MemberTls, *, is_required: bool) -> None:
+    def __init__(self, listener: "Listener", new_session: Callable[[], TlsSession], *, is_required: bool) -> None:
         self._listener = listener
-        self._tls = tls
+        self._new_session = new_session
         self._is_required = is_required
 
     @property
@@ -92,7 +114,7 @@ class EncryptedListener:
 
         async def serve_one(connection: "Connection") -> None:
             refuse = partial(HandshakeRefused, _ENCRYPTION_REQUIRED) if self._is_required else None
-            stream = TlsStream(connection.stream, self._tls.open(dialling=False), refuse_plain_text=refuse)
+            stream = TlsStream(connection.stream, self._new_session(), refuse_plain_text=refuse)
             await handler(connection._replace(stream=stream))
 
         await self._listener.serve(serve_one)
@@ -206,7 +228,7 @@ class TlsStream(trio.abc.Stream):
             self._received += self._session.receive(data)
         except ValueError as error:
             await self._write(b"")  # tells the other side
-            raise (HandshakeRefused if was_handshaking else trio.BrokenResourceError)(str(error)) from None
+            raise (make_refusal if was_handshaking else trio.BrokenResourceError)(str(error)) from None
         if not self._has_rest:  # otherwise the writer is due, and this reader must not wait for the other side
             await self._write(b"")
         return True

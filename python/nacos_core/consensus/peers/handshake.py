@@ -13,6 +13,9 @@ proof that is reflected, or replayed on another connection, is therefore invalid
 identity only to an authenticated peer. Either side may send ``Refused`` instead and close the connection. The data
 after the handshake is not protected against an attacker who can modify packets, and neither are the version and the
 IP address in an identity: older members drop these fields before they compute a mac.
+
+During a change of the secret, the accepting side also takes a proof of the old one, and answers with the same. After a
+change, both proofs carry sealed notes (``secrets.py``), which older members ignore.
 """
 
 import hashlib
@@ -34,6 +37,11 @@ VERSION: Final = 1
 NONCE_BYTES: Final = 32
 
 SECRET_DIFFERS: Final = "the cluster secret differs"
+_ONLY_DIALLING: Final = "the dialling side has a cluster secret and the accepting side has none"
+_ONLY_ACCEPTING: Final = "the accepting side has a cluster secret and the dialling side has none"
+SECRET_REFUSALS: Final = (SECRET_DIFFERS, _ONLY_DIALLING, _ONLY_ACCEPTING)
+"""Released versions send these texts and no codes, so they must never change."""
+_MAC_BYTES: Final = hashlib.sha256().digest_size
 _TOO_LONG: Final = f"the handshake is not over after {PEER_HANDSHAKE_BYTES_MAX} bytes"
 _TOO_MUCH: Final = "more was sent than the handshake needs"
 
@@ -42,7 +50,7 @@ _Name = Annotated[str, msgspec.Meta(pattern=r"\A[!-~]{1,255}\Z")]
 _NameOrNothing = Annotated[str, msgspec.Meta(pattern=r"\A[!-~]{0,255}\Z")]
 _Line = Annotated[str, msgspec.Meta(pattern=r"\A[ -~]{1,800}\Z")]
 _Nonce = Annotated[bytes, msgspec.Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
-_Mac = Annotated[bytes, msgspec.Meta(max_length=hashlib.sha256().digest_size)]
+_Mac = Annotated[bytes, msgspec.Meta(max_length=_MAC_BYTES)]
 
 
 class Identity(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -84,6 +92,7 @@ class Proof(_Frame, frozen=True, tag="proof"):
     """The proof of the dialling side; empty if no secret is used."""
 
     mac: _Mac
+    notes: bytes | None = None
 
 
 class Welcome(_Frame, frozen=True, tag="welcome"):
@@ -91,6 +100,7 @@ class Welcome(_Frame, frozen=True, tag="welcome"):
 
     identity: Identity
     mac: _Mac
+    notes: bytes | None = None
 
 
 class Refused(_Frame, frozen=True, tag="refused"):
@@ -109,6 +119,8 @@ class Handshake:
     Args:
         identity: the identity of this node.
         secret: the cluster secret, or None.
+        old_secret: the accepting side takes this one too. It then becomes ``secret``.
+        notes: bytes that only a peer with the secret can read.
         nonce: 32 unpredictable bytes that were never used before.
         is_dialling: whether this is the dialling side.
         is_local: whether both ends of the connection are loopback addresses, so that no secret is needed.
@@ -121,7 +133,10 @@ class Handshake:
     is_dialling: bool
     is_local: bool
     version_min: int = 0
+    old_secret: bytes | None = field(default=None, repr=False)
+    notes: bytes = field(default=b"", repr=False)
 
+    peer_notes: bytes = field(default=b"", init=False, repr=False)
     peer: Identity | None = field(default=None, init=False)
     """The identity of the other side, once it is authenticated."""
     refusal: str = field(default="", init=False)
@@ -207,19 +222,23 @@ class Handshake:
         # The dialling side checks this too, so that a node with a secret can never be persuaded to connect without one.
         if reason := self._reason_against(self._hello, challenge):
             return self._refuse(reason)
-        return encode(Proof(self._mac("dialling", None)))
+        return _encode_proof(Proof(self._mac("dialling", None), self._seal("dialling", self.notes)))
 
     def _handle_proof(self, proof: Proof) -> bytes:
         assert self._hello is not None, "a proof is accepted only after a hello"
-        if not hmac.compare_digest(proof.mac, self._mac("dialling", None)):
+        if self.old_secret is not None and not hmac.compare_digest(proof.mac, self._mac("dialling", None)):
+            self.secret = self.old_secret
+        if not hmac.compare_digest(proof.mac, self._mac("dialling", None)) or not self._unseal("dialling", proof.notes):
             return self._refuse(SECRET_DIFFERS)
         if reason := self._reason_against_identity(self._hello.identity):
             return self._refuse(reason)
         self.peer = self._hello.identity
-        return encode(Welcome(self.identity, self._mac("accepting", self.identity)))
+        mac = self._mac("accepting", self.identity)
+        return _encode_proof(Welcome(self.identity, mac, self._seal("accepting", self.notes)))
 
     def _handle_welcome(self, welcome: Welcome) -> bytes:
-        if not hmac.compare_digest(welcome.mac, self._mac("accepting", welcome.identity)):
+        is_proven = hmac.compare_digest(welcome.mac, self._mac("accepting", welcome.identity))
+        if not is_proven or not self._unseal("accepting", welcome.notes):
             return self._refuse(SECRET_DIFFERS)
         if reason := self._reason_against_identity(welcome.identity):
             return self._refuse(reason)
@@ -235,9 +254,9 @@ class Handshake:
             )
         match hello.has_secret, challenge.has_secret:
             case True, False:
-                return "the dialling side has a cluster secret and the accepting side has none"
+                return _ONLY_DIALLING
             case False, True:
-                return "the accepting side has a cluster secret and the dialling side has none"
+                return _ONLY_ACCEPTING
             case False, False if not self.is_local:
                 return "there is no cluster secret, and the connection does not stay on one machine"
         return ""
@@ -265,10 +284,31 @@ class Handshake:
         conversation = msgspec.msgpack.encode((side, hello, self._challenge, accepting and _proven_fields(accepting)))
         return hmac.digest(self.secret, conversation, "sha256")
 
+    def _seal(self, side: str, notes: bytes) -> bytes | None:
+        """Encrypt and sign notes, with keys for this side of this connection alone."""
+        if not notes:
+            return None
+        hidden = self._apply_pad(side, notes)
+        return hmac.digest(self._mac(f"seal of {side}", None), hidden, "sha256") + hidden
+
+    def _unseal(self, side: str, sealed: bytes | None) -> bool:
+        """Set ``peer_notes``. Return whether they are genuine."""
+        self.peer_notes = self._apply_pad(side, sealed[_MAC_BYTES:]) if sealed else b""
+        return hmac.compare_digest(sealed or b"", self._seal(side, self.peer_notes) or b"")
+
+    def _apply_pad(self, side: str, data: bytes) -> bytes:
+        pad = hashlib.shake_256(self._mac(f"pad of {side}", None)).digest(len(data))
+        return bytes(one ^ other for one, other in zip(data, pad, strict=True))
+
     def _refuse(self, reason: str) -> bytes:
         self.peer = None
         self.refusal = reason
         return encode(Refused(_printable(reason)))
+
+
+def _encode_proof(frame: Proof | Welcome) -> bytes:
+    """Return a frame. Without notes it has the same bytes as in earlier versions."""
+    return encode(frame if frame.notes else msgspec.to_builtins(frame, builtin_types=(bytes,))[:-1])
 
 
 def _proven_fields(identity: Identity) -> tuple[str, str, str]:

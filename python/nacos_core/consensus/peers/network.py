@@ -28,6 +28,8 @@ class Connection(NamedTuple):
     """Whether both ends are loopback addresses."""
     has_declined_tls: bool = False
     """The dialled side did not answer in TLS, as members of old versions do."""
+    has_old_secret: bool = False
+    """The dialled side has proven only the old secret in TLS."""
 
 
 Handler = Callable[[Connection], Awaitable[None]]

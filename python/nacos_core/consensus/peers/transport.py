@@ -16,6 +16,7 @@ from nacos_core.consensus.peers.address_book import AddressBook, host_of
 from nacos_core.consensus.peers.addresses import is_loopback_host
 from nacos_core.consensus.peers.dialler import Dialler, Link, run_handshake
 from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
+from nacos_core.consensus.peers.mismatches import Mismatches
 from nacos_core.consensus.peers.protocol import PROTOCOL, Protocol
 from nacos_core.consensus.peers.wire import Callbacks, Wire
 from nacos_core.errors import HandshakeRefused, NacosCoreError, OutcomeUnknown, PeerUnreachable
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
     from nacos_core.consensus.peers.addresses import PeerAddress
     from nacos_core.consensus.peers.network import Connection, Listener, Network
+    from nacos_core.consensus.peers.secrets import Secrets
 
 PEER_UNPROVEN_COUNT_MAX: Final = 64
 """Connections that are not authenticated yet. Further ones are closed at once."""
@@ -52,7 +54,6 @@ class Peers:
 
     Args:
         identity: called for each handshake, because cluster id and address may be set later.
-        secret: the cluster secret (see ``system.secret``), or None.
         random_bytes: returns the given number of unpredictable bytes.
         rng: source of randomness for back-off delays.
         callbacks: handlers of incoming data; may be changed at any time.
@@ -65,24 +66,34 @@ class Peers:
         *,
         network: "Network",
         identity: Callable[[], Identity],
-        secret: bytes | None,
+        secrets: "Secrets",
         random_bytes: Callable[[int], bytes],
         rng: "random.Random",
         callbacks: Callbacks | None = None,
         protocol: Protocol = PROTOCOL,
         supervisor: Supervisor | None = None,
         book: AddressBook | None = None,
+        mismatches: Mismatches | None = None,
     ) -> None:
         self.book = book or AddressBook()
         self.book.listeners.append(self._redial)
         self._supervisor = supervisor or Supervisor(is_strict=True)
         self.callbacks = callbacks or Callbacks()
         self._identity = identity
-        self._secret = secret
+        self.secrets = secrets
+        secrets.listeners.append(self._end_invalid)
+        self.mismatches = mismatches or Mismatches()
         self._random_bytes = random_bytes
         self._rng = rng
-        self._frame_type = protocol.frame_type()
-        self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks, self.book)
+        self._dialler = Dialler(
+            network,
+            self._dialling_handshake,
+            protocol.frame_type(),
+            self.callbacks,
+            self.book,
+            secrets,
+            self.mismatches,
+        )
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
         self.version_min = 0
@@ -244,6 +255,10 @@ class Peers:
         link = self._links.get(node_id)
         return link is not None and link.is_refused
 
+    def has_recent_mismatch(self) -> bool:
+        """Return whether a member seems to run with another secret; see ``Mismatches.is_recent``."""
+        return self.mismatches.is_recent((link.address for link in self._links.values()), trio.current_time())
+
     def identity_of(self, node_id: str) -> Identity | None:
         """Return the identity from the handshake of the connection that ``send`` uses; None if there is none."""
         link = self._links.get(node_id)
@@ -287,8 +302,8 @@ class Peers:
                 await run_handshake(connection, handshake)
             if len(self._accepted) >= PEER_ACCEPTED_COUNT_MAX:
                 self._warn(connection, "too many connections of peers")
-            elif handshake.peer is not None:
-                wire = Wire(connection.stream, handshake.peer, self._frame_type, self.callbacks)
+            else:
+                wire = self._dialler.make_wire(connection, handshake)
         except HandshakeRefused as error:
             self._warn(connection, str(error))
         except trio.TooSlowError:
@@ -300,6 +315,11 @@ class Peers:
             if wire is None:
                 await trio.aclose_forcefully(connection.stream)
         return wire
+
+    def _end_invalid(self) -> None:
+        for wire in (*(link.wire for link in self._links.values()), *self._accepted):
+            if wire is not None and not wire.is_valid():
+                wire.end()
 
     def _note_address(self, peer: Identity, connection: "Connection") -> None:
         is_usable = peer.listening_ip and (connection.is_local or not is_loopback_host(peer.listening_ip))
@@ -320,7 +340,9 @@ class Peers:
     def _new_handshake(self, *, is_dialling: bool, is_local: bool) -> Handshake:
         return Handshake(
             identity=self._identity(),
-            secret=self._secret,
+            secret=self.secrets.current,
+            old_secret=self.secrets.old,
+            notes=self.secrets.write_notes(),
             nonce=self._random_bytes(NONCE_BYTES),
             is_dialling=is_dialling,
             is_local=is_local,

@@ -74,6 +74,8 @@ class Wire:
 
     def __init__(self, stream: trio.abc.Stream, peer: Identity, frame_type: Any, callbacks: Callbacks) -> None:
         self.peer = peer
+        self.is_valid: Callable[[], bool] = lambda: True
+        """Returns whether its handshake still counts after a change of the secrets."""
         self._stream = stream
         self._callbacks = callbacks
         self._reader = FrameReader(frame_type)

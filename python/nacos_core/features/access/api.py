@@ -16,6 +16,7 @@ from nacos_core.features.access.sightings import MemberPart, Merge, Sighting
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.access.tasks import ReportQuestion, checks_applications
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.members.secret_status import collect_secrets, judge_overlap
 from nacos_core.results.access import AccessReport, HardeningStep, ProposedRole
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
@@ -115,7 +116,10 @@ async def check_hardening(call: Call) -> list[HardeningStep]:
     """Return the steps to harden a site, and whether all members have taken them."""
     options = await call.context.cluster_query.ask_all(OPTIONS_TOPIC, None)
     taken = {address: part.taken_steps for address, part in options.by_address.items()}
-    return hardening.list_steps(taken, options.missing, call.context.state[Accounts])
+    steps = hardening.list_steps(taken, options.missing, call.context.state[Accounts])
+    if len(options.addresses) > 1 or call.context.settings.old_cluster_secret is not None:
+        steps.append(judge_overlap(await collect_secrets(call.context.cluster_query)))
+    return steps
 
 
 def describe_options(context: Context, _: None) -> _Options:

@@ -21,6 +21,7 @@ REPEATED_MS: Final = 600_000
 """That trouble lasts this long after the last refusal."""
 LOCKED_OUT_SECONDS: Final = 30
 """A client that lacks a login or a permission for this long is the same trouble, until ``LOG_SECONDS`` are quiet."""
+_LOCKED_OUT: Final = "it lacks a login or a permission"
 _LOCKED_OUT_COUNT_MAX: Final = 1000
 _TROUBLES_COUNT_MAX: Final = 3
 _SLICE_CLIENTS_COUNT: Final = 20
@@ -100,9 +101,16 @@ class RefusalWatch:
         self._woken.set()
 
     def list_troubles(self) -> list[Trouble]:
-        """Return a trouble for each reason. They name no client, because they need no login."""
+        """Return a trouble for each reason. A reason may quote input, so the text for strangers has a fixed one."""
         text = "an application is refused again and again ({}): `nacos-core access report` names it"
-        return [Trouble("application_refused", text.format(to_line(each.rstrip(".")))) for each in self._reasons]
+        return [
+            Trouble(
+                "application_refused",
+                text.format(each if each is _LOCKED_OUT else "a name, an instance or a content is not accepted"),
+                detailed_text=text.format(to_line(each.rstrip("."))),
+            )
+            for each in self._reasons
+        ]
 
     async def run(self) -> None:
         """Look once a second, until cancelled."""
@@ -125,7 +133,7 @@ class RefusalWatch:
         self._locked_out = times
         self._reasons = sorted({each.key[1] for each in _list_repeated(self._context)})[:_TROUBLES_COUNT_MAX]
         if any(last - first >= LOCKED_OUT_SECONDS for first, last in times.values()):
-            self._reasons.append("it lacks a login or a permission")
+            self._reasons.append(_LOCKED_OUT)
 
     def _log(self, refused: list[Sighting]) -> None:
         """Name each client once a minute."""

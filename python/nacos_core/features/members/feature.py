@@ -2,8 +2,9 @@
 
 from typing import Final
 
-from nacos_core.features.members.api import console, distro, health, loader, members, operations, plugins, state
+from nacos_core.features.members.api import console, distro, health, loader, members, operations, plugins, secret, state
 from nacos_core.features.members.tasks.loads import Loads
+from nacos_core.features.members.tasks.secret_overlap import OverlapWatch
 from nacos_core.server.feature import Feature, Host
 
 
@@ -19,10 +20,11 @@ def _open(host: Host) -> None:
         standing=context.standing,
     )
     host.keep(loads)
+    host.keep(OverlapWatch(host))
 
 
 FEATURE: Final = Feature(
-    endpoints=[health, state, members, console, distro, loader, operations, plugins],
+    endpoints=[health, state, members, console, distro, loader, operations, plugins, secret],
     open=_open,
     metrics=health.trouble_metrics,
 )

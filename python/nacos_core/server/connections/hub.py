@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING, Final
 from nacos_core import _core
 from nacos_core.server.applications import has_open_routes, is_for_applications, is_open, name_routes
 from nacos_core.server.connections.budgets import set_budgets
+from nacos_core.settings import is_loopback
+from nacos_core.system.hosts import resolve
 from nacos_core.system.networks import parse_networks
 from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
 
@@ -29,6 +31,7 @@ def make_hub(
         application_routes=open_routes if has_open_routes(settings) else None,
         retired=sorted(compatibility.retired),
         allowed_origins=settings.allowed_origins.split(",") if settings.allowed_origins else (),
+        is_loopback_only=_is_loopback_only(settings),
         context_path=settings.context_path,
         shows_traffic=shows_traffic,
         threads_count=1 if shows_traffic or settings.port is None else settings.threads,
@@ -46,3 +49,7 @@ def make_hub(
         is_enforced=settings.request_limit_mode == "enforce",
     )
     return hub
+
+
+def _is_loopback_only(settings: "Settings") -> bool:
+    return settings.port is not None and all(is_loopback(each) for _, each in resolve(settings.host))

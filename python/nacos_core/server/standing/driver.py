@@ -12,6 +12,7 @@ import trio
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.sites.lags import Lag, measure_lags
+from nacos_core.consensus.troubles import SECRET_KIND
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
@@ -158,7 +159,8 @@ class MemberHealth:
             return "this node is stopping"
         if self._has_started:
             return self._refusal or self._outdone or self._unsettled
-        return next((each.text for each in self.troubles() if each.stops_serving), "") or self._explain_start()
+        causes = [each for each in self.troubles() if each.stops_serving or each.kind == SECRET_KIND]
+        return max(causes, key=lambda each: each.stops_serving).text if causes else self._explain_start()
 
     def refusal(self, method: str, path: str) -> str:
         """Return the message with which an HTTP request is refused; empty if the node answers it."""

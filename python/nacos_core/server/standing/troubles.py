@@ -9,7 +9,7 @@ import msgspec
 
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.sites.lags import Lag
-from nacos_core.consensus.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND
+from nacos_core.consensus.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND, SECRET_KIND
 from nacos_core.server.standing.advice import name_promotion
 from nacos_core.system.troubles import Trouble
 
@@ -253,6 +253,8 @@ def _troubles_of_members(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]
     for each in network.members:
         if each.is_far and is_cut_off:
             continue  # one trouble stands for the whole site
+        if any(it.kind == SECRET_KIND and each.address in it.members for it in facts.reported):
+            continue  # it runs, and its network works
         if each not in network.running:
             text = f"member {each.address} does not answer: start it, repair the network to it, or remove it"
             yield Trouble("member_missing", text, (each.address,))
@@ -298,7 +300,8 @@ def _relay(facts: Facts) -> Iterator[Trouble]:
             continue
         for each in peer.report.troubles:
             if each not in facts.reported:
-                yield Trouble(each.kind, f"at {peer.address}, {each.text}", each.members, origin=peer.address)
+                text, detailed = (it and f"at {peer.address}, {it}" for it in (each.text, each.detailed_text))
+                yield Trouble(each.kind, text, each.members, origin=peer.address, detailed_text=detailed)
 
 
 def _can_elect(voters: Collection[str], broken: Collection[frozenset[str]], majority: int) -> bool:

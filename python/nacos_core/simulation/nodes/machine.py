@@ -228,12 +228,11 @@ class Machine:
             advertise=self.address,
             cluster=self.cluster,
             join=self._join,
-            cluster_secret=SECRET,
             self_heal=self.heals_itself,
             config_quota=self._profile.has_quotas,
             snapshot_log_bytes=self._profile.snapshot_log_bytes,
             trailing_entries_count=self._profile.trailing_entries_count,
-            **{**self._profile.settings, **self.settings},
+            **{"cluster_secret": SECRET, **self._profile.settings, **self.settings},
         )
 
     def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:

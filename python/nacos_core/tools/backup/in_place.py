@@ -21,6 +21,7 @@ FILES_OF_NODE: Final = (
         "reach-of-audit.json",
         "instance-history.log*",
         "addresses.json",
+        "secret-change.json",
         _UNMERGED,
         "settled.json",
         "memory-limits.json",

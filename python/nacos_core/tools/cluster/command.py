@@ -8,6 +8,7 @@ import msgspec
 
 from nacos_core.tools.cluster.promote import promote
 from nacos_core.tools.cluster.recover import recover, set_aside
+from nacos_core.tools.cluster.secret import secret
 from nacos_core.tools.cluster.unmerged import unmerged
 from nacos_core.tools.shared.commands import Group, argument
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
@@ -81,7 +82,7 @@ def resume(out: Printer, client: BlockingClient) -> None:
     out.result("ok", "done")
 
 
-for _each in (promote, unmerged, recover, set_aside):
+for _each in (secret, promote, unmerged, recover, set_aside):
     main.add_command(_each)
 
 

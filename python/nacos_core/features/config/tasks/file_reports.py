@@ -44,9 +44,12 @@ class FileService:
 
     def _list_troubles(self) -> list[Trouble]:
         stuck = [each for each in self._reports.by_file.values() if each.problem and self._is_connected(each.client)]
-        return [Trouble("file_stuck", text) for text in sorted(set(map(self._describe, stuck)))[:_NAMED_COUNT_MAX]]
+        return sorted(set(map(_describe, stuck)), key=lambda each: each.detailed_text)[:_NAMED_COUNT_MAX]
 
-    def _describe(self, report: FileReport) -> str:
-        is_open = self._context.authenticator is None  # troubles need no login
-        file = f"{report.name} at {report.ip}" if is_open else "the log of this member names it"
-        return f"`nacos-core sync` {_CAUSES[report.problem]} a file ({file}): the log of that process says why"
+
+def _describe(report: FileReport) -> Trouble:
+    text, detailed = (
+        f"`nacos-core sync` {_CAUSES[report.problem]} a file ({file}): the log of that process says why"
+        for file in ("the log of this member names it", f"{report.name} at {report.ip}")
+    )
+    return Trouble("file_stuck", text, detailed_text=detailed)

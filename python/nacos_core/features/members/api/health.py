@@ -11,6 +11,7 @@ from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.metrics import Family, Sample, single
 from nacos_core.server.responses import Reply
+from nacos_core.system.troubles import Trouble
 
 
 class Health(msgspec.Struct, omit_defaults=True):
@@ -40,7 +41,7 @@ class ShownTrouble(msgspec.Struct):
 def get_health(call: Call) -> Reply:
     """Return whether this node is ready for clients. Status 503 means no, and the answer names the reason."""
     standing = call.context.standing
-    problems = [each.text for each in standing.troubles()]
+    problems = [each.text for each in _list_public(call.context)]
     if standing.is_ready:
         return _reply(200, Health("UP", problems=problems))
     return _reply(503, Health("DOWN", standing.why_not_ready(), problems))
@@ -55,8 +56,10 @@ def get_liveness(call: Call) -> Reply:
 @endpoint(GET("/nacos/v3/console/health/troubles"), access="open", response=list[ShownTrouble])
 def list_troubles(call: Call) -> list[ShownTrouble]:
     """Return the troubles of this node and its cluster, the worst first."""
-    troubles = call.context.standing.troubles()
-    return [ShownTrouble(each.kind, each.text, list(each.members), each.origin) for each in troubles]
+    troubles = _list_public(call.context) if call.context.settings.auth else call.context.standing.troubles()
+    return [
+        ShownTrouble(each.kind, each.detailed_text or each.text, list(each.members), each.origin) for each in troubles
+    ]
 
 
 @grpc_endpoint("MemberStandingRequest", "MemberStandingResponse", access="identity")
@@ -68,11 +71,13 @@ def get_standing(call: GrpcCall, asked: GrpcParameters) -> None:
 def trouble_metrics(context: Context) -> Iterator[Family]:
     """Yield the metrics of the standing."""
     standing = context.standing
-    troubles: list[Sample] = [
-        ({"kind": each.kind, "text": each.text}, 1) for each in dict.fromkeys(standing.troubles())
-    ]
+    troubles: list[Sample] = [({"kind": each.kind, "text": each.text}, 1) for each in _list_public(context)]
     yield Family("trouble", "gauge", "1 for each trouble of this node or its cluster. Labels: kind, text.", troubles)
     yield single("current", "gauge", "1 while this node serves clients and learns of all changes.", standing.is_current)
+
+
+def _list_public(context: Context) -> list[Trouble]:
+    return list(dict.fromkeys(msgspec.structs.replace(each, detailed_text="") for each in context.standing.troubles()))
 
 
 def _reply(status: int, health: Health) -> Reply:

@@ -1,0 +1,57 @@
+"""``nacos-core cluster secret`` (docs/reference/tls.md)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.client.administration.notes import format_time
+from nacos_core.tools.shared.commands import Group, flag
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected
+
+if TYPE_CHECKING:
+    from nacos_core import BlockingClient
+    from nacos_core.results.cluster import MemberSecret
+    from nacos_core.tools.shared.printer import Printer
+
+secret: Final = Group("secret", "Follow and end a change of the cluster secret.")
+
+
+@secret.command("status")
+@connected(HASHING_SECONDS)
+def show_status(out: Printer, client: BlockingClient) -> None:
+    """Show the secrets of all members by their ids, and who lacks the new one."""
+    found = client.cluster.secrets()
+    out.result(found)
+    out.table(("MEMBER", "SECRET", "OLD SECRET", "UNTIL"), map(_row, found.members))
+    has_old = any(each.old_secret for each in found.members)
+    if found.lacking:
+        out.text(f"{'Not known to have the new secret' if has_old else 'No answer'}: {', '.join(found.lacking)}")
+    elif has_old:
+        out.text("All members have the new secret: run `nacos-core cluster secret retire`.")
+    else:
+        out.text("No member accepts an old secret.")
+
+
+@secret.command("retire")
+@flag("--force", help="after a leak: also if that cuts off members without the new secret")
+@connected(HASHING_SECONDS)
+def retire(out: Printer, client: BlockingClient, force: bool) -> None:
+    """Refuse the old secret from now on, on open connections too."""
+    before = client.cluster.retire_secret(force=force)
+    old_ids = sorted({each.old_secret for each in before.members} - {""})
+    if not old_ids:
+        out.result({"retired": [], "cutOff": []}, "Nothing was changed: no member that answers accepts an old secret.")
+        return
+    out.result({"retired": old_ids, "cutOff": before.lacking}, "Retired the old secret. Remove it from the settings.")
+    if before.lacking:
+        out.text(f"Cut off, and open to the old secret, until started with the new one: {', '.join(before.lacking)}")
+
+
+def _row(member: MemberSecret) -> tuple[str, ...]:
+    current = "unknown" if member.secret is None else member.secret or "none"
+    return (
+        member.address or "-",
+        current,
+        member.old_secret or "-",
+        format_time(member.old_until) if member.old_until else "-",
+    )
