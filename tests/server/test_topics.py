@@ -24,13 +24,14 @@ from nacos_core.features.backup import unmerged
 from nacos_core.features.config import receivers
 from nacos_core.features.config.reports import ClientReport
 from nacos_core.features.encryption import api as encryption
+from nacos_core.features.members import secret_status
 from nacos_core.features.naming import history
 from nacos_core.features.naming import topics as naming
 from nacos_core.features.naming.tasks import drain_member as drain
 from nacos_core.features.rollouts.survey import Report
 from nacos_core.features.rollouts.tasks import driver as rollouts
 from nacos_core.features.rollouts.tasks import forecast
-from nacos_core.results.cluster import EncryptionStatus
+from nacos_core.results.cluster import EncryptionStatus, MemberSecret
 from nacos_core.results.config import ListeningClient
 from nacos_core.server.clients.own import HEAVIEST_CLIENTS
 from nacos_core.server.samples import AddressLoad
@@ -224,6 +225,13 @@ CASES = [
     in_json(
         naming.SUBSCRIBER_SERVICES, "subscriber-services", (KEY, JSON_KEY), ([("id", KEY)], f'[["id",{JSON_KEY}]]')
     ),
+    in_json(
+        secret_status.STATUS_TOPIC,
+        "cluster-secret",
+        (None, "null"),
+        (MemberSecret("", "a", "b", 1), '{"address":"","secret":"a","oldSecret":"b","oldUntil":1}'),
+    ),
+    in_json(secret_status.RETIRE_TOPIC, "cluster-secret-retire", (["b"], '["b"]'), (True, "true")),
 ]
 TOPICS = {case[0] for case in CASES}
 each_case = pytest.mark.parametrize("case", CASES, ids=["/".join(case[2][:2]) for case in CASES])
