@@ -83,6 +83,9 @@ NEWER_COMMANDS = {
         "review.rebase"
     ),
     "renewing the [hash of a password](users.md#many-logins-at-once)": "user.rehash",
+    "an [overlap](credentials.md) of passwords or signing keys; a password of `nacos` that keeps other logins": (
+        "user.rotate user.retire signing-key.rotate signing-key.retire administrator.password"
+    ),
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
     "a [history that lasts](history.md) for the retention time": "history.forget",
     "keeping and dismissing the [state of a service](discovery.md#the-state-of-a-service)": (

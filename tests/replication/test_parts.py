@@ -37,7 +37,10 @@ PIECES = {
     "history": "history_setbacks history_losses history_lost_ms",
     "quota": "quotas quota_defaults",
     "switch": "switches",
-    "user": "administrator disabled_users ended_sessions",
+    "user": (
+        "administrator disabled_users ended_sessions old_passwords former_administrator_passwords "
+        "old_signing_key lapsed_signing_keys"
+    ),
     "role": "role_networks",
     "enforcement": "enforced_namespaces",
     "lock": "locks claimed_locks lock_waiters",

@@ -1,9 +1,13 @@
-"""Results about the applications that would be refused."""
+"""Results about the applications that would be refused, and about their logins."""
+
+from typing import Literal, TypeAlias
 
 import msgspec
 
 from nacos_core.results.accounts import Right
-from nacos_core.results.aliases import OptionalTime
+from nacos_core.results.aliases import OptionalTime, Time
+
+EndCause: TypeAlias = Literal["expired", "password", "key", "disabled", "access-token"]
 
 
 class RefusedClient(msgspec.Struct, rename="camel"):
@@ -39,6 +43,55 @@ class ProposedRole(msgspec.Struct, rename="camel"):
     """Those to which the other roles of the user are limited."""
 
 
+class Overlap(msgspec.Struct, rename="camel"):
+    """A time in which an old password or key holds beside the new one."""
+
+    user: str
+    """Empty: it is the key that signs tokens."""
+    until: int
+    """Milliseconds since 1970."""
+
+    ends_at = Time("until")
+
+
+class ClientLogin(msgspec.Struct, rename="camel"):
+    """The login of an application, at one or several addresses."""
+
+    application: str
+    """The name that it reports; empty if it has none."""
+    user: str
+    is_active: bool
+    """It is connected, or has just sent a request over HTTP."""
+    has_old_password: bool = False
+    has_old_key: bool = False
+    cause: str = ""
+    """Why the login has ended: expired, password, key, disabled or access-token. Empty: it holds."""
+    expired: int = 0
+    """The expiry of an expired token, in milliseconds since 1970. Of several, the first."""
+    text: str = ""
+    """The cause and the remedy."""
+    addresses: list[str] = []
+    last_seen: int = 0
+
+    expired_at = OptionalTime("expired")
+    last_seen_at = OptionalTime("last_seen")
+
+
+class LoginReport(msgspec.Struct, rename="camel"):
+    """Who uses a password or a key, on all members."""
+
+    overlaps: list[Overlap] = []
+    clients: list[ClientLogin] = []
+    unknown: list[str] = []
+    """Why clients may be missing."""
+    warnings: list[str] = []
+
+    @property
+    def is_unused(self) -> bool:
+        """Whether all members have answered, and none has an active client."""
+        return not self.unknown and not any(each.is_active for each in self.clients)
+
+
 class AccessReport(msgspec.Struct, rename="camel"):
     """Who is refused, or would be under ``--auth on``."""
 
@@ -58,6 +111,8 @@ class AccessReport(msgspec.Struct, rename="camel"):
     """``--auth on`` serves them, but an enforced namespace does not."""
     role_addresses: list[str] = []
     """Where programs have logged in with the role that the request names, since the start of the members."""
+    old_logins: LoginReport = msgspec.field(default_factory=LoginReport)
+    """The overlaps, and who still uses an old password or key."""
 
     complete_from = OptionalTime("complete_since")
 

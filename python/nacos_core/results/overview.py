@@ -2,6 +2,7 @@
 
 import msgspec
 
+from nacos_core.results.access import ClientLogin
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.config import DeliverySummary
 from nacos_core.results.naming import TroubledService
@@ -20,8 +21,10 @@ class Overview(msgspec.Struct, rename="camel"):
     open_changes: list[ChangeRow] = []
     """Those that wait for a person or a time, or take their steps."""
     latest_changes: list[ChangeRow] = []
+    ended_logins: list[ClientLogin] = []
+    """Applications that are cut off until they log in again. Only those who may read everything see them."""
 
     @property
     def is_well(self) -> bool:
         """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
-        return not (self.troubles or self.services or self.rejections or self.unknown)
+        return not (self.troubles or self.services or self.rejections or self.ended_logins or self.unknown)

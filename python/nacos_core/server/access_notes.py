@@ -38,6 +38,8 @@ def note_login(context: "Context", request: Request, need: str = LOGIN) -> None:
         return
     access, subject, now_ms = context.hub.access, name_subject(request, need), context.wall_clock()
     if request.user is None:
+        if not request.authorized and context.authenticator and context.authenticator.note_ended_login(request):
+            return
         access.note_need(subject, now_ms, is_refused=need != LOGIN or not request.authorized)
     elif need != LOGIN or request.asker.application:  # any program at its address would mend one without a name
         access.note_first_use(subject, now_ms)

@@ -67,6 +67,9 @@ class Guard(Protocol):
     def admit_open(self, request: Request, parameters: Mapping[str, str]) -> None:
         """Hand a request on an open route back to the core, with its user if its credentials are valid."""
 
+    def note_ended_login(self, request: Request) -> bool:
+        """Note for the reports that a refused request has a login that has ended. Return False if it has none."""
+
 
 class Auditor(Protocol):
     """Records what authenticated users do."""

@@ -13,7 +13,7 @@ import trio
 from nacos_core import _core, limits
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NotReady
-from nacos_core.features.accounts.commands import SetAdministrator
+from nacos_core.features.accounts.commands import RotateSigningKey
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.node.features import ROUTES
 from nacos_core.server import responses
@@ -204,7 +204,7 @@ class _Interceptor:
             raise ValueError(
                 "the server runs without authentication, so it has issued no tokens: start it with auth=True"
             )
-        command = SetAdministrator(administrator.user, administrator.password_hash, os.urandom(limits.KEY_BYTES_MIN))
+        command = RotateSigningKey(os.urandom(limits.KEY_BYTES_MIN), until_ms=1)  # as at an expiry, pushes go on
         results: list[object] = []
         done = threading.Event()
 

@@ -135,6 +135,12 @@ token remove pipeline
 user list
 user add ann
 user password ann
+user rotate orders --overlap 2d
+user status orders --wait 10m
+user retire orders
+signing-key rotate
+signing-key status
+signing-key retire
 user disable ann
 user enable ann
 user remove ann

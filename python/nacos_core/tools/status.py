@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.tools.accounts.logins import name_client
 from nacos_core.tools.changes.rows import HEADS, build_row
 from nacos_core.tools.shared.commands import command
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
@@ -33,6 +34,9 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
         if lines:
             out.heading(title, "red")
             out.text(*lines)
+    if found.ended_logins:
+        out.heading("Applications whose login has ended", "red")
+        out.text(*(f"{name_client(it)}: {it.text}" for it in found.ended_logins))
     if found.services:
         out.heading("Services in trouble", "red")
         out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, found.services))

@@ -11,6 +11,7 @@ use crate::hub::Access;
 
 type Key = (String, String, String);
 type Subject = [String; 8];
+type LoginRow = ([String; 4], bool);
 type RefusalRow = (Subject, u64, u32);
 
 /// The sender of a request with its source.
@@ -123,12 +124,26 @@ impl Access {
         self.lock().end_tokens(user);
     }
 
-    fn end_logins(&self, kept: HashSet<String>) {
-        self.lock().access_mut().end_logins(|user| kept.contains(user));
+    fn list_labels(&self) -> Vec<String> {
+        self.lock().access().list_labels()
     }
 
-    fn allow_token(&self, token: &str, user: &str, until_ms: u64) {
-        self.lock().allow_token(token, user, until_ms);
+    fn end_logins(&self, labels: HashSet<String>) {
+        self.lock().access_mut().end_logins(|label| labels.contains(label));
+    }
+
+    #[pyo3(signature = (connection, user, label))]
+    fn note_login(&self, connection: u64, user: Option<&str>, label: &str) {
+        self.lock().note_login(connection, user, label);
+    }
+
+    fn list_logins(&self, namespace: &str, place: u64, count: usize) -> (Option<u64>, Vec<LoginRow>) {
+        self.lock().list_logins(namespace, place, count)
+    }
+
+    #[pyo3(signature = (token, user, until_ms, label = ""))]
+    fn allow_token(&self, token: &str, user: &str, until_ms: u64, label: &str) {
+        self.lock().allow_login(token, user, label, until_ms);
     }
 
     #[pyo3(signature = (asker, namespace, only = None))]

@@ -21,6 +21,7 @@ from nacos_core.features.accounts.commands import (
     PermitRole,
     RemoveUser,
     SetAdministrator,
+    SetAdministratorPassword,
     SetPassword,
     UnbindRole,
 )
@@ -219,6 +220,8 @@ def test_restored_snapshot_invalidates_tokens_of_changed_users() -> None:
     told: list[tuple[str, str | None]] = []
 
     class Access:
+        list_labels = list
+
         def __getattr__(self, name: str) -> Callable[..., None]:
             return lambda user, *_: told.append((name, user))
 
@@ -250,7 +253,9 @@ def test_account_requests_are_validated_before_the_log(accounts: Accounts) -> No
     service = AccountService(accounts, bytes, _run_in_thread)  # type: ignore[arg-type]
     create, change = service.build_create_user, service.build_set_password
     assert trio.run(create, "bob", "secret") == CreateUser("bob", "hash of 'secret'")
-    assert trio.run(change, "nacos", "x") == SetAdministrator("nacos", "hash of 'x'", bytes(32))
+    assert trio.run(change, "nacos", "x") == SetAdministratorPassword(
+        "nacos", "hash of 'x'", accounts.fingerprint("nacos"), bytes(32)
+    )
     for ask, arguments, text in [
         (create, ("nacos", "x"), "is the administrator"),
         (create, ("", "x"), "username ''"),

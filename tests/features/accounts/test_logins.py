@@ -66,7 +66,7 @@ def hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hashing]:
 async def test_logins_use_all_processors_and_a_short_queue(hashing: Hashing) -> None:
     accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
     accounts.set_administrator(Administrator("nacos", "hash", b"key"))
-    answers: list[bool] = []
+    answers: list[str] = []
     async with trio.open_nursery() as nursery:
         checks = Logins(nursery=nursery, accounts=accounts, process_events=lambda: None)
 
@@ -83,7 +83,7 @@ async def test_logins_use_all_processors_and_a_short_queue(hashing: Hashing) -> 
                 while len(answers) < done:  # noqa: ASYNC110
                     await trio.sleep(0.001)
     assert hashing.most == PROCESSORS
-    assert answers == [True] * limits.LOGINS_WAITING_MAX
+    assert answers == [fingerprint("hash")] * limits.LOGINS_WAITING_MAX
 
 
 @pytest.mark.parametrize(("processors", "mebibytes", "count"), [(1, 65536, 1), (64, 256, 1), (64, 1024, 4), (2, 64, 1)])
@@ -130,7 +130,7 @@ def test_waiting_logins_are_all_answered_and_guesses_stay_limited(is_right: bool
     for number in range(200):
         authenticator.login(Password("nacos", str(number)), "10.0.0.1", **callbacks)
     while checks:
-        checks.pop()(is_right)
+        checks.pop()(fingerprint("hash") if is_right else "")
     assert answers == ({"welcome": 200} if is_right else {"refuse": 11, "busy": 189})
 
 

@@ -1,14 +1,19 @@
 """``client.access``."""
 
 from datetime import datetime
-from typing import Final
+from typing import Final, Literal
+
+import anyio
 
 from nacos_core.client.administration.remote import Remote, to_ms
+from nacos_core.client.errors import NotSupported
 from nacos_core.common.blocking_methods import FoundPart, blocking
-from nacos_core.results.access import AccessReport, HardeningStep
+from nacos_core.results.access import AccessReport, HardeningStep, LoginReport, Overlap
 from nacos_core.results.accounts import AccountDetails
 
 _PATH: Final = "/nacos/v3/auth/access"
+_POLL_SECONDS: Final = 1.0
+NO_OVERLAPS: Final = "this server keeps no old passwords or keys: it is Nacos, or an older version"
 
 
 class Access:
@@ -35,6 +40,38 @@ class Access:
         """Return the last use of users and tokens, the disabled users, and the networks of roles."""
         return await self._remote.get("/nacos/v3/auth/details", AccountDetails)
 
+    async def logins(
+        self,
+        scope: Literal["old", "old-password", "old-key", "password", "key", "ended"] = "old",
+        *,
+        user: str = "",
+        wait_seconds: float = 0,
+    ) -> LoginReport:
+        """Return the overlaps, and the clients of all members with a kind of login.
+
+        Args:
+            scope: ``old`` selects the clients with an old password or an old signing key. ``password`` and ``key``
+                select those that a change without an overlap would cut off, and ``ended`` those that are cut off.
+            user: only the clients of this user.
+            wait_seconds: wait up to this long until no such client is active.
+        """
+        if scope == "password" and (await self._remote.admin.identify()).startswith("Nacos"):
+            raise NotSupported(NO_OVERLAPS)  # asked before each new password, which Nacos can set too
+        remote, deadline = self._remote.lacking(NO_OVERLAPS), anyio.current_time() + wait_seconds
+        while True:
+            found = await remote.get("/nacos/v3/auth/logins", LoginReport, scope=scope, username=user)
+            if found.is_unused or anyio.current_time() >= deadline:
+                return found
+            await anyio.sleep(_POLL_SECONDS)
+
+    async def rotate_key(self, *, now: bool = False) -> Overlap:
+        """Sign tokens with a new key. The old one holds until its tokens have expired; ``now`` ends all logins."""
+        return await self._remote.lacking(NO_OVERLAPS).post("/nacos/v3/auth/signing-key/rotate", Overlap, now=now)
+
+    async def retire_key(self) -> bool:
+        """End the old signing key and its logins. Return whether there was one."""
+        return await self._remote.lacking(NO_OVERLAPS).post("/nacos/v3/auth/signing-key/retire", bool)
+
     async def hardening(self) -> list[HardeningStep]:
         """Return the steps to harden a site, as ``doctor --security`` shows them."""
         return await self._remote.get(f"{_PATH}/hardening", list[HardeningStep])
@@ -47,4 +84,7 @@ class BlockingAccess(FoundPart[Access]):
     enforce = blocking(Access.enforce)
     release = blocking(Access.release)
     details = blocking(Access.details)
+    logins = blocking(Access.logins)
+    rotate_key = blocking(Access.rotate_key)
+    retire_key = blocking(Access.retire_key)
     hardening = blocking(Access.hardening)

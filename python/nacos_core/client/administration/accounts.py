@@ -3,18 +3,22 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial
+from math import ceil
 from typing import Final, Literal, TypeAlias, TypeVar
 
 import msgspec
 
 from nacos_core import limits
 from nacos_core.client.administration import duplicates
+from nacos_core.client.administration.access import NO_OVERLAPS
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, one_page
+from nacos_core.domain.accounts import OVERLAP_SECONDS
+from nacos_core.results.access import Overlap
 from nacos_core.results.accounts import CreatedToken, ListedToken, Permission, Right, Role, User
 from nacos_core.system.clock import system_wall_clock
 
@@ -80,8 +84,18 @@ class Users:
         """Accept a disabled user again."""
         await self._remote.lacking(_NO_RESTRICTIONS).send("POST", f"{_PATH}/user/enable", username=name)
 
+    async def rotate(self, name: str, password: str, *, overlap_seconds: float = OVERLAP_SECONDS) -> Overlap:
+        """Change the password of a user, and keep the old one and its logins for a time. A repetition moves the end."""
+        return await self._remote.lacking(NO_OVERLAPS).post(
+            f"{_PATH}/user/rotate", Overlap, username=name, newPassword=password, overlapSeconds=ceil(overlap_seconds)
+        )
+
+    async def retire(self, name: str) -> bool:
+        """End the old password of a user and its logins. Return whether there was one."""
+        return await self._remote.lacking(NO_OVERLAPS).post(f"{_PATH}/user/retire", bool, username=name)
+
     async def set_password(self, name: str, password: str) -> None:
-        """Change the password of a user."""
+        """Change the password of a user. The old one and its logins end at once."""
         admin = self._remote.admin
         try:
             await self._remote.send("PUT", f"{_PATH}/user", username=name, newPassword=password)
@@ -187,6 +201,8 @@ class BlockingUsers(FoundPart[Users]):
     remove = blocking(Users.remove)
     disable = blocking(Users.disable)
     enable = blocking(Users.enable)
+    rotate = blocking(Users.rotate)
+    retire = blocking(Users.retire)
     set_password = blocking(Users.set_password)
 
 

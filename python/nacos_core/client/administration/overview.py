@@ -9,8 +9,9 @@ from nacos_core.client.administration.changes import Changes
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import count_of
 from nacos_core.client.administration.remote import Remote
-from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.errors import AccessDenied, NotFound, NotSupported
 from nacos_core.errors import NacosCoreError
+from nacos_core.results.access import LoginReport
 from nacos_core.results.config import FoundDeliveries
 from nacos_core.results.naming import Attention
 from nacos_core.results.overview import Overview
@@ -35,6 +36,7 @@ async def collect(remote: Remote, namespace: str) -> Overview:
     async with anyio.create_task_group() as tasks:  # each part waits for silent members
         for name, add in parts.items():
             tasks.start_soon(run, name, add)
+        tasks.start_soon(run, "logins", _add_logins)
     if all(isinstance(errors.get(name), AccessDenied) for name in parts):
         raise errors["services"]
     found.unknown = sorted([*found.unknown, *(f"{name}: {error}" for name, error in errors.items())])
@@ -58,6 +60,15 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")
     if len(overview.rejections) == len(found.items) < found.total_count:  # the rejected ones come first
         overview.unknown.append("rejections: there are more than these")
+
+
+async def _add_logins(remote: Remote, namespace: str, overview: Overview) -> None:
+    try:
+        found = await remote.get("/nacos/v3/auth/logins", LoginReport, scope="ended", namespaceId=namespace)
+    except (AccessDenied, NotSupported):  # the troubles still show that an application is refused
+        return
+    overview.ended_logins = [each for each in found.clients if each.is_active]
+    overview.unknown += [f"logins: {each}" for each in found.unknown]
 
 
 async def _add_changes(remote: Remote, namespace: str, overview: Overview) -> None:

@@ -4,9 +4,12 @@ from collections.abc import Iterable
 from typing import Final
 
 import msgspec
+import trio
 
 from nacos_core.common.names import namespace_of
+from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.topics import json_topic, json_topic_without_question
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.access import hardening
@@ -15,9 +18,17 @@ from nacos_core.features.access.proposals import propose_roles
 from nacos_core.features.access.sightings import MemberPart, Merge, Sighting
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.access.tasks import ReportQuestion, checks_applications
+from nacos_core.features.accounts.login_report import (
+    LOGINS_TOPIC,
+    SETTING_TOPIC,
+    LoginQuestion,
+    MemberLogins,
+    Scope,
+    build_report,
+)
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.members.secret_status import collect_secrets, judge_overlap
-from nacos_core.results.access import AccessReport, HardeningStep, ProposedRole
+from nacos_core.results.access import AccessReport, HardeningStep, LoginReport, ProposedRole
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
@@ -47,8 +58,21 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
     """Return who is refused or would be, from all members, with the roles that would admit them."""
     context = call.context
     since_ms = min(asked.since_ms, context.wall_clock())  # standing subscriptions always count
-    answers = await context.cluster_query.ask_all(REPORT_TOPIC, ReportQuestion(asked.namespace, since_ms))
-    parts, missing = answers.by_address, answers.missing
+    overlaps, logins = context.state[Accounts].list_overlaps(context.wall_clock()), dict[Scope, Answers[MemberLogins]]()
+
+    async def ask_logins(scope: Scope) -> None:
+        logins[scope] = await context.cluster_query.ask_all(
+            LOGINS_TOPIC, LoginQuestion(scope, "", asked.namespace, since_ms)
+        )
+
+    async with trio.open_nursery() as nursery:  # each question waits for silent members
+        nursery.start_soon(ask_logins, "ended")
+        if overlaps:
+            nursery.start_soon(ask_logins, "old")
+        answers = await context.cluster_query.ask_all(REPORT_TOPIC, ReportQuestion(asked.namespace, since_ms))
+    # Members before 0.7.0 list ended logins among their other refusals.
+    parts, missing = answers.by_address, sorted({*answers.missing, *logins["ended"].silent})
+    ended = logins["ended"].by_address.values()
     merge, roles = Merge(context.hub.access, parts.values()), list[ProposedRole]()
     over_dns = Merge(context.hub.access, ())
 
@@ -57,9 +81,10 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
         (over_dns if seen.kind == "dns" and not is_cut_off else merge).add(seen)
 
     await context.background.for_each((each for part in parts.values() for each in part.sightings), add)
+    merge.add_ended((it for part in ended for it in part.clients), was_refused=any(it.is_refusing for it in ended))
     await context.background.for_each(propose_roles(merge.grantable, context.state[Accounts]), roles.append)
     unchecked = sorted(address for address, part in parts.items() if part.complete_since_ms is None)
-    omitted_count = sum(part.omitted_count for part in parts.values())
+    omitted_count = sum(part.omitted_count for part in parts.values()) + sum(not it.is_complete for it in ended)
     complete_ms = (
         None if missing or unchecked or omitted_count else max(part.complete_since_ms or 0 for part in parts.values())
     )
@@ -73,6 +98,7 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
         omitted_count,
         over_dns.list_rows(),
         await _find_addresses(context, asked.role, parts.values()) if asked.role else [],
+        build_report(overlaps, logins["old"].by_address, logins["old"].missing) if overlaps else LoginReport(),
     )
 
 
@@ -117,9 +143,18 @@ async def check_hardening(call: Call) -> list[HardeningStep]:
     options = await call.context.cluster_query.ask_all(OPTIONS_TOPIC, None)
     taken = {address: part.taken_steps for address, part in options.by_address.items()}
     steps = hardening.list_steps(taken, options.missing, call.context.state[Accounts])
+    steps.append(await _check_changes(call.context, options.missing))
     if len(options.addresses) > 1 or call.context.settings.old_cluster_secret is not None:
         steps.append(judge_overlap(await collect_secrets(call.context.cluster_query)))
     return steps
+
+
+async def _check_changes(context: Context, missing: list[str]) -> HardeningStep:
+    accounts, behind = context.state[Accounts], []
+    if not missing:
+        settings = await context.cluster_query.ask_all(SETTING_TOPIC, accounts.fingerprint(ADMINISTRATOR))
+        behind = sorted(address for address, differs in settings.by_address.items() if differs)
+    return hardening.check_changes(accounts.list_overlaps(context.wall_clock()), behind, missing)
 
 
 def describe_options(context: Context, _: None) -> _Options:

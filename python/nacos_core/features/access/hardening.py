@@ -4,8 +4,9 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.domain.accounts import ADMINISTRATOR
+from nacos_core.features.accounts.overlaps import format_utc
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.results.access import HardeningStep
+from nacos_core.results.access import HardeningStep, Overlap
 
 if TYPE_CHECKING:
     from nacos_core.settings import Settings
@@ -61,3 +62,18 @@ def list_steps(taken: Mapping[str, list[str]], missing: Sequence[str], accounts:
             "networks", not unlimited, remedy if unlimited else "no role but ROLE_ADMIN writes from any address"
         ),
     ]
+
+
+def check_changes(overlaps: Sequence[Overlap], behind: Sequence[str], missing: Sequence[str]) -> HardeningStep:
+    """Return whether all changes of passwords and of the key are finished. ``behind``: members with another setting."""
+    texts = [
+        f"the old password of {it.user} holds until {format_utc(it.until)}: see `nacos-core user status`"
+        if it.user
+        else f"the old signing key holds until {format_utc(it.until)}: see `nacos-core signing-key status`"
+        for it in overlaps
+    ]
+    if behind:
+        texts.append(f"NACOS_CORE_ADMIN_PASSWORD is not the password of {ADMINISTRATOR} on {', '.join(behind)}")
+    if missing:
+        texts.append(f"unknown: no answer from {', '.join(missing)}")
+    return HardeningStep("overlaps", not texts, "; ".join(texts) or "no old password or signing key holds")

@@ -9,7 +9,8 @@ import msgspec
 
 from nacos_core.common.access_subject import Subject
 from nacos_core.common.names import READER_ROLE, Key
-from nacos_core.results.access import RefusedClient
+from nacos_core.features.accounts.login_report import merge_clients
+from nacos_core.results.access import ClientLogin, RefusedClient
 
 if TYPE_CHECKING:
     from nacos_core._core import Access
@@ -21,7 +22,6 @@ SENT_OF_CLIENT_COUNT_MAX: Final = 500
 
 _NEEDS: Final = {
     "idle": "a login on an idle connection, whose reads at a start may be unknown: restart it with one",
-    "stale": "a new login, because its token has ended: restart it",
     "dns": "another way than DNS, if {namespace} is enforced",
     "role": "the role {group} for {name}",
     "input": "valid input for {name!r}: {group}",
@@ -153,6 +153,17 @@ class Merge:
         row.was_refused |= seen.was_refused
         if seen.action and not is_outside:
             self.grantable.append(seen)
+
+    def add_ended(self, clients: Iterable[ClientLogin], *, was_refused: bool) -> None:
+        """Take in ended logins, each at one address. A client may have logged in at another member since."""
+        open = (
+            it
+            for it in clients
+            if max(self._first_uses.get((it.application, *it.addresses), {}).values(), default=0) <= it.last_seen
+        )
+        for it in merge_clients(msgspec.structs.replace(each, is_active=True) for each in open):
+            name = (it.application, it.user, "", f"a new login, because {it.text}", False)
+            self._rows[name] = RefusedClient(*name, it.addresses, it.last_seen, was_refused)
 
     def list_rows(self) -> list[RefusedClient]:
         """Return the rows by application."""

@@ -69,6 +69,8 @@ async def _select(context: Context, namespace: str, since_ms: int, selection: Se
             yield
 
     def select(seen: Sighting) -> None:
+        if seen.kind == "login":  # only for the log: the report asks for ended logins with their causes
+            return
         if namespace in ("", seen.key[0]) or (seen.action and access.reaches(seen.kind, seen.key, namespace)):
             selection.add(seen)
 

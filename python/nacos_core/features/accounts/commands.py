@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.overlaps import OVERLAP_VERSION, format_utc, name_key
 from nacos_core.features.accounts.passwords import ARGON2_VERSION, is_argon2
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.sessions import EndedSessions
@@ -79,7 +80,7 @@ class _OfPermission(Command, frozen=True):
 class SetAdministrator(_OfPassword, frozen=True, tag="administrator.set"):
     """Set the only administrator.
 
-    ``token_key`` signs tokens. All nodes of the cluster share it, and a new password invalidates all tokens.
+    ``token_key`` signs tokens. All nodes of the cluster share it, and a new key invalidates all tokens.
     """
 
     need = "nothing"
@@ -118,6 +119,104 @@ class SetPassword(_OfPassword, frozen=True, tag="user.password"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_password(self.user, self.password_hash, self.old_password_hash)
         return None
+
+
+class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password"):
+    """Change the password of the administrator, and end only its own logins."""
+
+    need = "nothing"
+    min_version = OVERLAP_VERSION
+    shown_tag = "administrator.set"
+
+    password_hash: str
+    replaced: str
+    """Refuse the command unless the present password has this fingerprint."""
+    spare_key: bytes
+    """Older members can end these logins only with a new key, and a revocation must not wait for an upgrade."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].replace_password(self.user, self.password_hash, self.replaced)
+        return None
+
+    def for_older_members(self) -> SetAdministrator:
+        return SetAdministrator(self.user, self.password_hash, self.spare_key)
+
+
+class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
+    """Change the password of a user, and keep the old one and its logins for a time."""
+
+    need = "reserve"
+    min_version = OVERLAP_VERSION
+
+    password_hash: str
+    replaced: str
+    """Refuse the command unless the present password has this fingerprint."""
+    until_ms: int
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].replace_password(self.user, self.password_hash, self.replaced, self.until_ms)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        return f"user {self.user}", f"the old password holds until {format_utc(self.until_ms)}"
+
+
+class RetirePassword(_OfUser, frozen=True, tag="user.retire"):
+    """End the old password of a user. The outcome tells whether there was one."""
+
+    need = "nothing"
+    min_version = OVERLAP_VERSION
+
+    due_ms: int = 0
+    """The end of the overlap, if that is the reason."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return state[Accounts].retire_password(self.user, self.due_ms)
+
+
+class _OfKey(Command, frozen=True):
+    """A change of the keys of tokens."""
+
+    need = "nothing"
+    min_version = OVERLAP_VERSION
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("user"),)
+
+    def describe(self) -> tuple[str, str]:
+        return "signing key", ""
+
+    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+        administrator = state[Accounts].administrator
+        return None if administrator is None else name_key(administrator.token_key)
+
+
+class RotateSigningKey(_OfKey, frozen=True, tag="signing-key.rotate"):
+    """Sign tokens with a new key."""
+
+    token_key: bytes
+    until_ms: int
+    """The end of the old key. 0: it has leaked, so its connections lose their pushes too."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].rotate_key(self.token_key, self.until_ms)
+        if 0 < self.until_ms <= now_ms:
+            state[Accounts].retire_key(self.until_ms)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        end = f"holds until {format_utc(self.until_ms)}" if self.until_ms else "has ended at once"
+        return "signing key", f"the old key {end}"
+
+
+class RetireSigningKey(_OfKey, frozen=True, tag="signing-key.retire"):
+    """End the old key. The outcome tells whether there was one."""
+
+    due_ms: int = 0
+    """The end of the overlap, if that is the reason."""
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        return state[Accounts].retire_key(self.due_ms)
 
 
 class RenewHash(_OfPassword, frozen=True, tag="user.rehash"):
@@ -320,6 +419,11 @@ COMMANDS: Final = (
     SetAdministrator,
     CreateUser,
     SetPassword,
+    SetAdministratorPassword,
+    RotatePassword,
+    RetirePassword,
+    RotateSigningKey,
+    RetireSigningKey,
     RenewHash,
     RemoveUser,
     DisableUser,

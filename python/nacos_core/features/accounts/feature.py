@@ -5,15 +5,20 @@ from collections.abc import Iterator
 from functools import cache, partial
 from typing import Final
 
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts import commands
-from nacos_core.features.accounts.api import access_tokens, console, details, login, oidc, roles, users
+from nacos_core.features.accounts.api import access_tokens, console, details, login, oidc, roles, rotation, users
+from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC
+from nacos_core.features.accounts.overlaps import OVERLAP_VERSION
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
 from nacos_core.features.accounts.tasks.authentication import make_authenticator
-from nacos_core.features.accounts.tasks.hash_renewal import choose_hash
+from nacos_core.features.accounts.tasks.client_logins import list_own_logins
+from nacos_core.features.accounts.tasks.hash_renewal import choose_hash, has_version
 from nacos_core.features.accounts.tasks.last_use import keep_last_uses
+from nacos_core.features.accounts.tasks.overlap_ends import end_overlaps
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
@@ -33,23 +38,35 @@ def _open(host: Host) -> None:
     runner, choose = SerialRunner(host.run_in_thread), partial(choose_hash, host)
     host.keep(AccountService(accounts, host.random_bytes, runner, host.settings.password_min_length, choose))
     host.context.cluster_query.answer(details.TOPIC, partial(details.list_own_uses, host.context))
-    host.keep(
+    host.context.cluster_query.answer(LOGINS_TOPIC, partial(list_own_logins, host.context))
+    host.context.cluster_query.answer(rotation.EXPIRY_TOPIC, partial(rotation.tell_latest_expiry, host.context))
+    host.keep(rotation.Upgrade(partial(has_version, host, OVERLAP_VERSION)))
+    password = host.keep(
         AdministratorPassword(
             host.settings.admin_password,
             accounts=accounts,
             proposer=host.proposer,
             raft=host.raft,
+            ask_members=partial(host.context.cluster_query.ask_all, SETTING_TOPIC),
+            note_change=partial(_note_new_setting, host.context),
             choose_hash=choose,
             random_bytes=host.random_bytes,
             run_in_thread=host.run_in_thread,
         )
     )
+    host.context.cluster_query.answer(SETTING_TOPIC, password.differs)
+
+
+def _note_new_setting(context: Context) -> None:
+    if context.auditor is not None:
+        context.auditor.note(None, "administrator.set", f"user {ADMINISTRATOR}", "from NACOS_CORE_ADMIN_PASSWORD")
 
 
 async def _start(host: Host) -> None:
     if host.settings.auth:
         await host.context.own(AdministratorPassword).start(host.tasks("administrator", restarts=True))
         host.keep_running("last use", partial(keep_last_uses, host))
+        host.keep_running("overlaps", partial(end_overlaps, host))
 
 
 def _warn_if_open(context: Context) -> None:
@@ -66,7 +83,7 @@ def _metrics(context: Context) -> Iterator[Family]:
 FEATURE: Final = Feature(
     state=[lambda state: Accounts(state.hub), lambda state: EndedSessions(state.hub)],
     commands=commands.COMMANDS,
-    endpoints=[login, console, users, roles, access_tokens, details, oidc],
+    endpoints=[login, console, users, roles, access_tokens, details, rotation, oidc],
     authenticator=_make_authenticator,
     open=_open,
     start=_start,

@@ -7,7 +7,7 @@ from typing import Final, TypeAlias
 
 from nacos_core.limits import CREDENTIAL_CHARACTERS_MAX
 
-_ACCOUNT_PATHS: Final = ("/nacos/v1/auth/", "/nacos/v3/auth/")
+ACCOUNT_PATHS: Final = ("/nacos/v1/auth/", "/nacos/v3/auth/")
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ def read_identity(headers: Mapping[str, str], parameters: Mapping[str, str], pat
     user = headers.get("username") or parameters.get("username")
     password = headers.get("password") or parameters.get("password")
     named, basic = read_login(user, password), _basic(headers.get("authorization", ""))
-    if path.startswith(_ACCOUNT_PATHS):  # there, the parameters describe the account that the request is about
+    if path.startswith(ACCOUNT_PATHS):  # there, the parameters describe the account that the request is about
         return read_login(headers.get("username"), headers.get("password")) or basic or named
     # Basic authentication comes last: proxies with their own login forward a header that was meant for them.
     return named or basic

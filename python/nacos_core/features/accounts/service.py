@@ -19,11 +19,14 @@ from nacos_core.features.accounts.commands import (
     PermitRole,
     RemoveToken,
     RemoveUser,
+    RotatePassword,
+    RotateSigningKey,
     SetAdministrator,
+    SetAdministratorPassword,
     SetPassword,
     UnbindRole,
 )
-from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, hash_password
+from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, hash_password, verify_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
 
@@ -67,7 +70,8 @@ class AccountService:
         """Build the command that creates the administrator. There must be none yet."""
         if self.known.administrator is not None:
             raise AccountRefused(ADMINISTRATOR_EXISTS)
-        return await self._administrator(password, only_if_none=True)
+        rules.check_password(password, self._password_characters_min)
+        return SetAdministrator(ADMINISTRATOR, await self._hash(password), self._create_key(), only_if_none=True)
 
     async def build_create_user(self, user: str, password: str) -> CreateUser:
         """Build the command that creates a user."""
@@ -83,14 +87,33 @@ class AccountService:
         check_bcrypt(password_hash)
         return CreateUser(user, password_hash)
 
-    async def build_set_password(self, user: str, password: str) -> SetPassword | SetAdministrator:
+    async def build_set_password(self, user: str, password: str) -> SetPassword | SetAdministratorPassword:
         """Build the command with which an administrator sets the password of a user."""
         rules.check_password(password, self._password_characters_min)
         if self.known.is_first_administrator(user):
-            return await self._administrator(password, only_if_none=False)
+            password_hash = await self._hash(password)
+            return SetAdministratorPassword(user, password_hash, self.known.fingerprint(user), self._create_key())
         if self.known.password_hash(user) is None:
             raise AccountRefused(f"user {user} not exist!")
         return SetPassword(user, await self._hash(password))
+
+    async def build_rotate_password(self, user: str, password: str, until_ms: int) -> RotatePassword:
+        """Build the command that sets a password and keeps the old one. The present password only moves the end."""
+        rules.check_password(password, self._password_characters_min)
+        present = self.known.password_hash(user)
+        if present is None:
+            raise AccountRefused(f"user {user} not exist!")
+        is_present = await self._run_in_thread(verify_password, password, present)
+        return RotatePassword(
+            user, present if is_present else await self._hash(password), fingerprint(present), until_ms
+        )
+
+    def build_rotate_key(self, until_ms: int, *, is_upgraded: bool) -> RotateSigningKey | SetAdministrator:
+        """Build the command that replaces the key of tokens. The end of a leaked key does not wait for an upgrade."""
+        administrator = self.known.administrator
+        if until_ms or is_upgraded or administrator is None:
+            return RotateSigningKey(self._create_key(), until_ms)
+        return SetAdministrator(administrator.user, administrator.password_hash, self._create_key())
 
     async def build_set_own_password(self, user: str, password: str) -> SetPassword:
         """Build the command with which users change their own password.
@@ -152,10 +175,8 @@ class AccountService:
         """Build the command that removes an access token."""
         return RemoveToken(name)
 
-    async def _administrator(self, password: str, *, only_if_none: bool) -> SetAdministrator:
-        rules.check_password(password, self._password_characters_min)
-        token_key = self._random_bytes(limits.KEY_BYTES_MIN)
-        return SetAdministrator(ADMINISTRATOR, await self._hash(password), token_key, only_if_none)
+    def _create_key(self) -> bytes:
+        return self._random_bytes(limits.KEY_BYTES_MIN)
 
     async def _hash(self, password: str) -> str:
         return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))

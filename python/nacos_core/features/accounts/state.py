@@ -9,8 +9,20 @@ from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
+from nacos_core.features.accounts.overlaps import (
+    FORMER_PASSWORDS_COUNT_MAX,
+    LAPSED_KEYS_COUNT_MAX,
+    FormerPassword,
+    Login,
+    OldKey,
+    OldPassword,
+    Verdict,
+    name_key,
+    read_label,
+)
 from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
+from nacos_core.results.access import Overlap
 from nacos_core.system.networks import parse_networks
 
 if TYPE_CHECKING:
@@ -93,6 +105,10 @@ class SavedAccounts(msgspec.Struct):
     accounts: AccountsRecord = AccountsRecord()
     disabled_users: list[str] = []
     role_networks: dict[str, str] = {}
+    old_passwords: dict[str, OldPassword] = {}
+    old_signing_key: OldKey | None = None
+    lapsed_signing_keys: list[str] = []
+    former_administrator_passwords: list[FormerPassword] = []
 
 
 class Accounts:
@@ -110,6 +126,13 @@ class Accounts:
         self._roles: dict[str, _Role] = {}
         self.disabled: set[str] = set()
         """Users that cannot log in."""
+        self.old_passwords: dict[str, OldPassword] = {}
+        self.old_key: OldKey | None = None
+        self._lapsed_keys: list[str] = []
+        """Ids of the keys that have outlived their tokens. Their connections keep their pushes, as after any expiry:
+        a subscriber renews its token in time, but may not send the new one for days."""
+        self.former_passwords: list[FormerPassword] = []
+        """Those of the administrator, the latest last."""
         self.tokens: Final = AccessTokens(hub)
         """Access tokens. ``add_token`` and ``remove_token`` change them together with their roles."""
         self.external: Final = ExternalUsers(hub)
@@ -159,8 +182,51 @@ class Accounts:
         """Return a text that changes with the password of a user, and when the user is created or removed."""
         return fingerprint(self.password_hash(user))
 
+    def list_hashes(self, user: str) -> list[str]:
+        """Return the hash of a user's password, and then that of its old one."""
+        present, old = self.password_hash(user), self.old_passwords.get(user)
+        return [] if present is None else [present] if old is None else [present, old.password_hash]
+
+    def list_seals(self, user: str) -> dict[str, str]:
+        """Return the text that seals the tokens of each of these passwords, by its fingerprint.
+
+        Members before 0.7.0 accept no seal for the administrator. So it gets one with its first new password that
+        keeps the key.
+        """
+        present, old = self.password_hash(user), self.old_passwords.get(user)
+        if present is None:
+            return {}
+        is_sealed = self.former_passwords or not self.is_first_administrator(user)
+        seals = {fingerprint(present): present if is_sealed else ""}
+        return seals if old is None else seals | {fingerprint(old.password_hash): old.sealed_by}
+
+    def list_overlaps(self, now_ms: int) -> list[Overlap]:
+        """Return the old key and the old passwords that hold."""
+        found = [] if self.old_key is None else [Overlap("", self.old_key.until_ms)]
+        found += [Overlap(user, old.until_ms) for user, old in sorted(self.old_passwords.items())]
+        return [each for each in found if each.until > now_ms]
+
+    def judge(self, login: Login, now_ms: int) -> Verdict:
+        """Return whether a login that was valid once has ended, or depends on something old."""
+        has_old_key = has_old_password = False
+        if login.user in self.disabled:
+            return Verdict("disabled")
+        if login.fingerprint and login.fingerprint != self.fingerprint(login.user):
+            old = self.old_passwords.get(login.user)
+            if old is None or old.until_ms <= now_ms or login.fingerprint != fingerprint(old.password_hash):
+                return Verdict("password")
+            has_old_password = True
+        if login.expired_ms:
+            return Verdict("expired" if login.key_id else "access-token")
+        if login.key_id and (self.administrator is None or login.key_id != name_key(self.administrator.token_key)):
+            if self.old_key is not None and login.key_id == name_key(self.old_key.key):
+                has_old_key = self.old_key.until_ms > now_ms
+            elif login.key_id not in self._lapsed_keys:
+                return Verdict("key")
+        return Verdict(None, has_old_password, has_old_key)
+
     def is_first_administrator(self, user: str) -> bool:
-        """Return whether this is the administrator that always exists, and whose password comes with a new key."""
+        """Return whether this is the administrator that always exists."""
         return self.administrator is not None and user == self.administrator.user
 
     def is_administrator(self, user: str) -> bool:
@@ -193,11 +259,77 @@ class Accounts:
             raise CommandRefused(ADMINISTRATOR_EXISTS)
         self.administrator = administrator
         if before is not None and fingerprint(before.password_hash) != fingerprint(administrator.password_hash):
+            self.old_passwords.pop(before.user, None)
             self._hub.access.end_tokens(before.user)
         if before is not None and before.token_key != administrator.token_key:
-            self._hub.access.end_logins(kept={each.user for each in self.tokens})
-        self._hub.access.end_tokens(None)
+            self.old_key, self._lapsed_keys = None, []
+        self._review_logins()
         self._sync_user(administrator.user)
+
+    def replace_password(self, user: str, password_hash: str, replaced: str, until_ms: int = 0) -> None:
+        """Set the password of any user. The one with the fingerprint ``replaced`` holds until ``until_ms``.
+
+        The present hash only moves the end of a running overlap.
+
+        Raises:
+            CommandRefused: the user has another password by now, or cannot begin an overlap.
+        """
+        before, old = self.password_hash(user), self.old_passwords.get(user)
+        if before is None or fingerprint(before) != replaced:
+            raise CommandRefused(f"the password of '{user}' was changed by another request")
+        if fingerprint(password_hash) == replaced:
+            if old is None:
+                raise CommandRefused(f"'{user}' has this password already: give a new one")
+            self.old_passwords[user] = msgspec.structs.replace(old, until_ms=until_ms)
+        else:
+            self._keep_old_password(user, before, until_ms)
+            if self.is_first_administrator(user):
+                former = FormerPassword(before, may_return=not until_ms)
+                self.former_passwords = [*self.former_passwords, former][-FORMER_PASSWORDS_COUNT_MAX:]
+            self._store_hash(user, password_hash)
+        self._review_logins()
+
+    def retire_password(self, user: str, due_ms: int = 0) -> bool:
+        """End the old password of a user; with ``due_ms``, only if that is its end. Return whether it has ended now."""
+        old = self.old_passwords.get(user)
+        if old is None or due_ms not in (0, old.until_ms):
+            return False
+        del self.old_passwords[user]
+        self._review_logins()
+        return True
+
+    def rotate_key(self, key: bytes, until_ms: int) -> None:
+        """Sign tokens with a new key. The present one holds until ``until_ms``; with 0, all earlier keys end at once.
+
+        Raises:
+            CommandRefused: there is no key yet, or an old one still holds.
+        """
+        if self.administrator is None:
+            raise CommandRefused("there is no key yet, because the cluster has no administrator")
+        if not until_ms:
+            self.old_key, self._lapsed_keys = None, []
+        elif self.old_key is not None:
+            raise CommandRefused("an old key still holds: wait for its end, or run `nacos-core signing-key retire`")
+        else:
+            self.old_key = OldKey(self.administrator.token_key, until_ms)
+        self.administrator = msgspec.structs.replace(self.administrator, token_key=key)
+        self._review_logins()
+
+    def retire_key(self, due_ms: int = 0) -> bool:
+        """End the old key, like ``retire_password``."""
+        if self.old_key is None or due_ms not in (0, self.old_key.until_ms):
+            return False
+        if due_ms:
+            self._lapsed_keys = [*self._lapsed_keys, name_key(self.old_key.key)][-LAPSED_KEYS_COUNT_MAX:]
+        self.old_key = None
+        self._review_logins()
+        return True
+
+    def cut_off_ended(self, now_ms: int) -> None:
+        """Stop the pushes to this node's connections whose login has ended."""
+        labels = self._hub.access.list_labels()
+        if ended := {each for each in labels if each and self.judge(read_label(each), now_ms).cause}:
+            self._hub.access.end_logins(ended)
 
     def create_user(self, user: str, password_hash: str) -> None:
         """Create a user.
@@ -222,16 +354,16 @@ class Accounts:
         if old_password_hash and fingerprint(old_password_hash) != self.fingerprint(user):
             raise CommandRefused(f"the password of '{user}' was changed by another request: log in again")
         self._users[user].password_hash = password_hash
+        self.old_passwords.pop(user, None)
         self._hub.access.end_tokens(user)
 
     def renew_hash(self, user: str, password_hash: str) -> None:
         """Store another hash of the same password. Raise ``CommandRefused`` if the user no longer has that password."""
         if fingerprint(password_hash) != self.fingerprint(user):
             raise CommandRefused(f"the password of '{user}' was changed by another request")
-        if self.administrator is not None and user == self.administrator.user:
-            self.administrator = msgspec.structs.replace(self.administrator, password_hash=password_hash)
-        else:
-            self._users[user].password_hash = password_hash
+        if self.old_key is not None:  # a renewed hash keeps the seal of only one key
+            raise CommandRefused("an old signing key still holds")
+        self._store_hash(user, password_hash)
 
     def set_disabled(self, user: str, is_disabled: bool) -> None:
         """Refuse the logins and tokens of a user and close its connections, or accept them again.
@@ -244,6 +376,7 @@ class Accounts:
         if is_disabled:
             self._check_other_administrator(user)
             self.disabled.add(user)
+            self.old_passwords.pop(user, None)
             self._hub.access.disconnect(user)
         else:
             self.disabled.discard(user)
@@ -263,6 +396,7 @@ class Accounts:
             self._check_other_administrator(user)
         if (removed := self._users.pop(user, None)) is not None:
             self.disabled.discard(user)
+            self.old_passwords.pop(user, None)
             for role in removed.roles:
                 self._roles[role].users.remove(user)
                 self._drop_if_unused(role)
@@ -368,7 +502,16 @@ class Accounts:
 
     def save(self) -> SavedAccounts:
         """Return the state for a snapshot."""
-        return SavedAccounts(self.administrator, self.record(), sorted(self.disabled), self.role_networks())
+        return SavedAccounts(
+            self.administrator,
+            self.record(),
+            sorted(self.disabled),
+            self.role_networks(),
+            dict(self.old_passwords),
+            self.old_key,
+            self._lapsed_keys,
+            self.former_passwords,
+        )
 
     def restore(self, saved: SavedAccounts) -> None:
         """Replace the state by that of a snapshot."""
@@ -376,7 +519,7 @@ class Accounts:
             password_hash = saved.accounts.password_hashes.get(name)
             if password_hash is None:
                 self._hub.access.remove_user(name)
-            elif fingerprint(password_hash) != fingerprint(before.password_hash):
+            elif fingerprint(password_hash) != fingerprint(before.password_hash) and name not in saved.old_passwords:
                 self._hub.access.end_tokens(name)
         if saved.administrator is None and self.administrator is not None:
             self._hub.access.remove_user(self.administrator.user)
@@ -405,10 +548,36 @@ class Accounts:
         self.tokens.replace(saved.accounts.tokens)
         for user in self._users:
             self._sync_user(user)
+        self.old_passwords, self.former_passwords = dict(saved.old_passwords), saved.former_administrator_passwords
+        self.old_key, self._lapsed_keys = saved.old_signing_key, saved.lapsed_signing_keys
         if saved.administrator is not None:
-            self.set_administrator(saved.administrator)
+            self.administrator = saved.administrator
+            self._review_logins()
+            self._sync_user(saved.administrator.user)
 
     # --- helpers
+
+    def _keep_old_password(self, user: str, password_hash: str, until_ms: int) -> None:
+        if not until_ms:
+            self.old_passwords.pop(user, None)
+            self._hub.access.end_tokens(user)
+        elif user in self.disabled:
+            raise CommandRefused(f"'{user}' is disabled, so its old password cannot stay: change it without an overlap")
+        elif user in self.old_passwords:
+            raise CommandRefused(f"an old password of '{user}' still holds: first run `nacos-core user retire {user}`")
+        else:
+            sealed_by = self.list_seals(user)[fingerprint(password_hash)]
+            self.old_passwords[user] = OldPassword(password_hash, sealed_by, until_ms)
+
+    def _store_hash(self, user: str, password_hash: str) -> None:
+        if self.administrator is not None and user == self.administrator.user:
+            self.administrator = msgspec.structs.replace(self.administrator, password_hash=password_hash)
+        else:
+            self._users[user].password_hash = password_hash
+
+    def _review_logins(self) -> None:
+        self._hub.access.end_tokens(None)  # first, so that no thread gives an ended login to a further connection
+        self.cut_off_ended(0)
 
     def _bindings(self) -> list[tuple[str, str]]:
         return [(name, user) for name, role in self._roles.items() for user in sorted(role.users)]

@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.overlaps import name_key
 from nacos_core.features.accounts.passwords import read_heritage
 from nacos_core.limits import KEY_BYTES_MIN
 
@@ -64,6 +65,7 @@ class Tokens:
         if any(key in (known, base64.b64encode(known)) for known in KNOWN_KEYS):
             raise ValueError("the token key is a published default and therefore no secret")
         self._key = key
+        self.key_id = name_key(key)
 
     def issue(
         self, user: str, now_ms: int, password_hash: str = "", *, seconds: int = TOKEN_TTL_SECONDS, id: str = ""
@@ -98,20 +100,17 @@ class Tokens:
         Raises:
             TokenRefused: the token is invalid or expired.
         """
-        signed, _, signature = token.rpartition(".")
-        header, _, payload = signed.partition(".")
-        is_ours = header == _HEADER and hmac.compare_digest(
-            signature.encode("utf-8", "replace"), self._sign(signed).encode()
-        )
-        if not is_ours:
+        claims = read_claims(token) if self.has_signed(token) else None
+        if claims is None:  # also with a correct signature, if the key was used for other data
             raise TokenRefused("token invalid!")
-        try:
-            claims = msgspec.json.decode(_decode(payload), type=Claims)
-        except ValueError:  # a correct signature, but no token: the key was also used for other data
-            raise TokenRefused("token invalid!") from None
         if not 0 < claims.exp * 1000 - now_ms <= _LIFE_MS_MAX:
             raise TokenRefused(TOKEN_EXPIRED)
         return claims
+
+    def has_signed(self, token: str) -> bool:
+        """Return whether a token has the signature of this key."""
+        signed, _, signature = token.rpartition(".")
+        return hmac.compare_digest(signature.encode("utf-8", "replace"), self._sign(signed).encode())
 
     def is_of(self, claims: Claims, password_hash: str) -> bool:
         """Return whether the token was issued for the password with this hash."""
@@ -127,6 +126,15 @@ class Tokens:
 
     def _sign(self, signed: str) -> str:
         return _encode(hmac.digest(self._key, signed.encode("utf-8", "replace"), hashlib.sha256))
+
+
+def read_claims(token: str) -> Claims | None:
+    """Return the content of a token without any check; None if it has another form."""
+    header, _, payload = token.rpartition(".")[0].partition(".")
+    try:
+        return msgspec.json.decode(_decode(payload), type=Claims) if header == _HEADER else None
+    except (ValueError, RecursionError):
+        return None
 
 
 def _encode(data: bytes) -> str:

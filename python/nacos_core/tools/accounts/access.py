@@ -7,6 +7,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import format_time
+from nacos_core.tools.accounts.logins import describe_overlaps, name_client, name_place
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED, UNKNOWN
@@ -17,10 +18,9 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from nacos_core import BlockingClient
-    from nacos_core.results.access import AccessReport, ProposedRole, RefusedClient
+    from nacos_core.results.access import AccessReport, ProposedRole
     from nacos_core.tools.shared.printer import Printer
 
-_ADDRESSES_COUNT: Final = 5
 _since: Final = option("--since", metavar="TIME", type=kinds.past_moment, help=kinds.PAST_HELP)
 
 main: Final = Group("access", "See which applications would be refused, and close namespaces one by one.")
@@ -33,7 +33,7 @@ main: Final = Group("access", "See which applications would be refused, and clos
 def report(out: Printer, client: BlockingClient, only: str, since: datetime | None) -> int:
     """List who is refused or would be, and propose roles."""
     found = _load(client, only, since)
-    out.result(found, *_describe(found))
+    out.result(found, *_describe(found), *describe_overlaps(found.old_logins))
     if found.enforced:
         out.text(f"Enforced namespaces: {', '.join(found.enforced)}")
     if found.proposed_roles:
@@ -81,14 +81,14 @@ def _load(client: BlockingClient, namespace: str, since: datetime | None) -> Acc
 
 
 def _describe(found: AccessReport) -> Iterator[str]:
-    for name, rows in groupby(sorted(found.refused, key=_name_client), _name_client):
+    for name, rows in groupby(sorted(found.refused, key=name_client), name_client):
         yield f"{name} lacks:"
         for each in rows:
             need = f"{each.action} on {each.resource}" if each.action else each.resource
             why = ", outside the networks of its role" if each.is_outside_networks else ""
             yield f"  {need}{why}  ({'refused, ' if each.was_refused else ''}last seen {format_time(each.last_seen)})"
     for each in found.dns_clients:
-        yield f"Clients at {_name_place(each)} need {each.resource}. --auth on serves them."
+        yield f"Clients at {name_place(each)} need {each.resource}. --auth on serves them."
     if found.missing_members:
         yield f"The report is incomplete: no answer from {', '.join(found.missing_members)}."
     if found.unchecked_members:
@@ -99,16 +99,6 @@ def _describe(found: AccessReport) -> Iterator[str]:
         verdict = "" if found.refused else "No client would be refused. "
         yield f"{verdict}The report is complete since {format_time(found.complete_since)}."
         yield "It cannot know programs that have not run since then, nor the reads at the start of older ones."
-
-
-def _name_place(row: RefusedClient) -> str:
-    shown, rest = row.addresses[:_ADDRESSES_COUNT], row.addresses[_ADDRESSES_COUNT:]
-    return ", ".join(shown) + (f" and {len(rest)} more" if rest else "")
-
-
-def _name_client(row: RefusedClient) -> str:
-    place = _name_place(row)
-    return f"{row.application or 'A client'} at {place} ({f'user {row.user}' if row.user else 'no valid login'})"
 
 
 def _list_commands(proposed: ProposedRole) -> Iterator[tuple[str, ...]]:

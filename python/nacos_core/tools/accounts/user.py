@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.client.administration.notes import format_time
+from nacos_core.client.errors import AccessDenied, NotSupported
+from nacos_core.domain.accounts import OVERLAP_SECONDS, OVERLAP_SECONDS_MAX
+from nacos_core.tools.accounts import logins
 from nacos_core.tools.accounts.details import details_flag, load_details, show_list
 from nacos_core.tools.accounts.new_password import SOURCES, read_new_password
-from nacos_core.tools.shared.commands import Group, argument
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import Group, argument, option
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 
 if TYPE_CHECKING:
@@ -15,6 +21,7 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
 
 USERS: Final = live_names(lambda client, _: (each.username for each in client.users.list()))
+_OVERLAP: Final = kinds.seconds(1, OVERLAP_SECONDS_MAX)
 
 main: Final = Group("user", "Show and change the users of a running server (nacos-core, or Nacos 3 or newer).")
 
@@ -62,11 +69,68 @@ def remove(out: Printer, client: BlockingClient, user: str) -> None:
 
 @main.command("password", epilog=SOURCES)
 @argument("user", shell_complete=USERS)
+@option("--overlap", metavar="TIME", type=_OVERLAP, help="keep the old password for this long, as `user rotate` does")
+@logins.yes_flag
 @connected(HASHING_SECONDS)
-def set_password(out: Printer, client: BlockingClient, user: str) -> None:
-    """Change the password of a user."""
+def set_password(out: Printer, client: BlockingClient, user: str, overlap: float | None, yes: bool) -> int:
+    """Change the password of a user; the old one and its logins end at once."""
+    if overlap is not None:
+        _rotate(out, client, user, overlap)
+        return DONE
+    result: dict[str, object] = {"changed": user}
+    try:
+        found = client.access.logins("password", user=user)
+    except (AccessDenied, NotSupported):  # users may change their own password, also at Nacos
+        out.hint(f"cannot list the applications that log in as {user}; they will need the new password")
+    else:
+        advice = f"`nacos-core user rotate {user}` would keep them working."
+        if not logins.confirm_cut(out, found, advice, is_confirmed=yes or not out.can_ask()):
+            return REFUSED
+        if active := logins.list_active(found):
+            result["cutOff"] = active
     client.users.set_password(user, read_new_password(out, user))
-    out.result({"changed": user}, f"changed the password of {user}")
+    out.result(result, f"changed the password of {user}")
+    return DONE
+
+
+@main.command("rotate", epilog=SOURCES)
+@argument("user", shell_complete=USERS)
+@option("--overlap", metavar="TIME", type=_OVERLAP, default=OVERLAP_SECONDS, help="how long the old one holds (24h)")
+@connected(HASHING_SECONDS)
+def rotate(out: Printer, client: BlockingClient, user: str, overlap: float) -> None:
+    """Change the password of a user, and keep the old one and its logins for a time."""
+    _rotate(out, client, user, overlap)
+
+
+def _rotate(out: Printer, client: BlockingClient, user: str, seconds: float) -> None:
+    until = client.users.rotate(user, read_new_password(out, user), overlap_seconds=seconds).until
+    text = f"changed the password of {user}; the old one holds until {format_time(until)}"
+    out.result({"changed": user, "until": until}, text)
+
+
+@main.command("status", epilog=logins.STATUS_EPILOG)
+@argument("user", metavar="[USER]", default="", shell_complete=USERS)
+@logins.wait_option
+@connected(HASHING_SECONDS)
+def show_status(out: Printer, client: BlockingClient, user: str, wait: float | None) -> int:
+    """Show until when old passwords hold, and who still uses them."""
+    found = client.access.logins("old-password", user=user, wait_seconds=wait or 0)
+    return logins.show_status(out, found, f"password of {user}" if user else "password")
+
+
+@main.command("retire")
+@argument("user", type=kinds.filled, shell_complete=USERS)
+@logins.yes_flag
+@connected(HASHING_SECONDS)
+def retire(out: Printer, client: BlockingClient, user: str, yes: bool) -> int:
+    """End the old password of a user and its logins."""
+    found = client.access.logins("old-password", user=user)
+    if not logins.confirm_cut(out, found, "They need the new password.", is_confirmed=yes):
+        return REFUSED
+    is_retired = client.users.retire(user)
+    text = f"retired the old password of {user}" if is_retired else f"no old password of {user} holds"
+    out.result({"retired": is_retired, "cutOff": logins.list_active(found)}, text)
+    return DONE
 
 
 @main.command("disable")

@@ -62,18 +62,16 @@ def test_idle_connection_without_a_login_is_listed_while_it_is_open(node, accoun
     wait_until(lambda: list_refused(accounts) == [])
 
 
-def test_provider_is_listed_until_it_shows_a_token_of_the_new_key(node):
-    node.environment = {}
-    restart(node, "observe")
-    accounts = Accounts(node.port)
+def test_provider_is_listed_until_it_shows_a_token_of_the_new_key(node, accounts):
     asked = {"namespace": "shop", "serviceName": "pay", "type": "registerInstance", "instance": INSTANCE}
     with GrpcConnection(node.grpc_port) as client:
         client.set_up(labels={"AppName": "pay"})
         client.call("InstanceRequest", asked, {"accessToken": accounts.add("pay", shop="w")})
         assert list_refused(accounts) == []
-        accounts.do("PUT", "user", username="nacos", newPassword="next")
-        accounts = Accounts(node.port, "next")
-        assert list_refused(accounts) == [("pay", "pay", "", "a new login, because its token has ended: restart it")]
+        accounts.do("POST", "signing-key/rotate", now="true")
+        accounts = Accounts(node.port)
+        ((application, user, _, need),) = list_refused(accounts)
+        assert (application, user, "a retired signing key" in need) == ("pay", "pay", True)
         assert list_refused(accounts, namespaceId="dev") == []
         client.call("InstanceRequest", asked, {"accessToken": log_in(node.port, "pay", "password of pay")})
         assert list_refused(accounts) == []

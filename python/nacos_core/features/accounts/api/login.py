@@ -10,7 +10,7 @@ from nacos_core._core import PLACEHOLDER_TOKEN
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.api.parameters import apply
 from nacos_core.features.accounts.identity import read_login
-from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, UNCHECKED_TTL_SECONDS
+from nacos_core.features.accounts.limits import UNCHECKED_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.server import responses
 from nacos_core.server.authorization import refuse_busy
@@ -95,16 +95,10 @@ def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
     if is_off and accounts.password_hash(name) is None:
         return unchecked()
 
-    def welcome(user: str, token: str) -> None:
-        is_external = user != login.user  # users of a directory have another name than the one they log in with
-        call.answer(
-            _welcome(call, user, token, EXTERNAL_TOKEN_TTL_SECONDS if is_external else context.settings.session_seconds)
-        )
-
     context.own(Passwords).open().login(
         login,
         call.request.remote_ip,
-        welcome=welcome,
+        welcome=lambda user, token, seconds: call.answer(_welcome(call, user, token, seconds)),
         refuse=lambda: call.answer(refuse()),
         busy=lambda seconds: call.answer(unchecked()) if is_off else refuse_busy(context, call.request, seconds),
     )
@@ -115,7 +109,7 @@ def _welcome(call: Call, user: str, token: str, ttl_seconds: int) -> Reply:
     context = call.context
     context.note_login(call.request, user)
     context.hub.access.note_use(user, context.wall_clock())
-    # The first start with authentication may change the key of the tokens.
+    # The first start with authentication may change the password of the administrator, or the key.
     seconds_max = UNCHECKED_TTL_SECONDS if context.authenticator is None else context.settings.session_seconds
     is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
     return _reply(Token(token, min(ttl_seconds, seconds_max), is_administrator, user))

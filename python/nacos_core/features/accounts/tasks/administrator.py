@@ -2,7 +2,7 @@
 
 import base64
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -10,11 +10,13 @@ import trio
 
 from nacos_core import limits
 from nacos_core.domain.accounts import ADMINISTRATOR
-from nacos_core.errors import NotReady, OutcomeUnknown
-from nacos_core.features.accounts.commands import EnableUser, SetAdministrator
-from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, verify_password
+from nacos_core.errors import CommandRefused, NotReady, OutcomeUnknown
+from nacos_core.features.accounts.commands import EnableUser, SetAdministrator, SetAdministratorPassword
+from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS, FORMER_PASSWORDS_COUNT_MAX
+from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, verify_password
 
 if TYPE_CHECKING:
+    from nacos_core.consensus.membership.answers import Answers
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.replication.proposals import Proposer
@@ -25,6 +27,8 @@ ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
 """Interval at which a member checks whether it leads and has to set the administrator's password."""
 ADMINISTRATOR_WAIT_SECONDS: Final = 20.0
 """How long a starting member waits for the first password. A leader without authentication never sets one."""
+_RETURN_INTERVAL_SECONDS: Final = 5.0
+_POSTPONED: Final = "NACOS_CORE_ADMIN_PASSWORD is an earlier password, which returns only if all members are set to it"
 
 _logger = logging.getLogger(__name__)
 
@@ -34,6 +38,8 @@ class AdministratorPassword:
 
     Args:
         given: the configured password. None: keep the current one.
+        ask_members: asks all members for ``SETTING_TOPIC``.
+        note_change: records a new password in the audit log.
         random_bytes: returns the given number of random bytes.
     """
 
@@ -44,6 +50,8 @@ class AdministratorPassword:
         accounts: "Accounts",
         proposer: "Proposer",
         raft: "RaftDriver",
+        ask_members: Callable[[str], Awaitable["Answers[bool]"]],
+        note_change: Callable[[], None],
         choose_hash: Callable[[], Hash],
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
@@ -51,6 +59,10 @@ class AdministratorPassword:
         self.generated: str | None = None
         """The password, if this start has generated it."""
         self._given = given
+        self._note_change = note_change
+        self._ask_members = ask_members
+        self._matches: dict[str, bool] = {}
+        """Whether the configured password has each of the stored hashes."""
         self._accounts = accounts
         self._proposer = proposer
         self._raft, self._replica = raft, raft.replica
@@ -61,35 +73,76 @@ class AdministratorPassword:
     async def start(self, nursery: "Starter") -> None:
         """Set the password. A node must have it before it is ready, because nobody could log in."""
         if self._replica.machine.is_alone:
-            self.generated = await self._ensure()
+            await self._ensure()
         elif self._given is not None:
             nursery.start_soon(self._run)
             with trio.move_on_after(ADMINISTRATOR_WAIT_SECONDS):
                 await self._raft.wait_applied(lambda: self._accounts.administrator is not None)
 
+    async def differs(self, stored: str) -> bool:
+        """Answer ``SETTING_TOPIC``. A member that has another state than the asking one says no."""
+        present = self._accounts.password_hash(ADMINISTRATOR)
+        if self._given is None or present is None or fingerprint(present) != stored:
+            return False
+        return not await self._is_given(present)
+
     async def _run(self) -> None:
-        """Set the password on the leader, once per term."""
-        done_in_term = 0
+        """Set the password on the leader. A new leader may learn of a further change after its first look."""
+        done = postponed = None
         while True:
-            term = self._replica.machine.current_term
-            if self._replica.is_leader and term != done_in_term:
-                with suppress(NotReady, OutcomeUnknown):
-                    await self._ensure()
-                    done_in_term = term
+            seen = self._replica.machine.current_term, self._accounts.fingerprint(ADMINISTRATOR)
+            if self._replica.is_leader and seen != done:
+                with suppress(NotReady, OutcomeUnknown, CommandRefused):
+                    if await self._ensure():
+                        done = seen
+                    else:
+                        if postponed != seen:
+                            _logger.warning(_POSTPONED)
+                        postponed = seen
+                        await trio.sleep(_RETURN_INTERVAL_SECONDS)
             await trio.sleep(ADMINISTRATOR_INTERVAL_SECONDS)
 
-    async def _ensure(self) -> str | None:
-        administrator = self._accounts.administrator
-        given = self._given
-        if administrator is not None and (
-            given is None or await self._run_in_thread(verify_password, given, administrator.password_hash)
-        ):
-            return None
-        password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
-        password_hash = await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
-        token_key = self._random_bytes(limits.KEY_BYTES_MIN)
+    async def _ensure(self) -> bool:
+        """Store the configured password if it is new. Return False if that waits for other members."""
+        administrator, given = self._accounts.administrator, self._given
+        if administrator is None:
+            password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
+            password_hash, key = await self._hash(password), self._random_bytes(limits.KEY_BYTES_MIN)
+            await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, key, only_if_none=True))
+            self._matches[password_hash] = True
+            self.generated = password if given is None else None
+            return True
+        if given is None or await self._is_given(administrator.password_hash):
+            return True
+        stored = fingerprint(administrator.password_hash)
+        former = [each for each in self._accounts.former_passwords if await self._is_given(each.password_hash)]
+        if former and not former[-1].may_return:
+            _logger.warning("NACOS_CORE_ADMIN_PASSWORD is ignored, because `user rotate` has replaced it: update it")
+            return True
+        # In a rolling restart, a member that still has the old password may lead. It must not bring that back.
+        if former and not self._replica.machine.is_alone:
+            answers = await self._ask_members(stored)
+            if answers.missing or not all(answers.by_address.values()):
+                return False
+        await self._replace(given, stored)
+        return True
+
+    async def _replace(self, password: str, stored: str) -> None:
+        password_hash, spare_key = await self._hash(password), self._random_bytes(limits.KEY_BYTES_MIN)
         if ADMINISTRATOR in self._accounts.disabled:  # the way back in, if the other administrators are lost
             await self._proposer.apply(EnableUser(ADMINISTRATOR))
             _logger.warning("enabled the user %s again, because NACOS_CORE_ADMIN_PASSWORD has changed", ADMINISTRATOR)
-        await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
-        return password if given is None else None
+        await self._proposer.apply(SetAdministratorPassword(ADMINISTRATOR, password_hash, stored, spare_key))
+        self._note_change()
+        if self._accounts.administrator is not None and self._accounts.administrator.token_key == spare_key:
+            _logger.warning("%s; `nacos-core status` names the applications to restart", ENDS_ALL_LOGINS)
+
+    async def _hash(self, password: str) -> str:
+        return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
+
+    async def _is_given(self, password_hash: str) -> bool:
+        matches = self._matches.get(password_hash)
+        if matches is None:
+            matches = await self._run_in_thread(verify_password, self._given or "", password_hash)
+            self._matches = dict([*self._matches.items(), (password_hash, matches)][-2 * FORMER_PASSWORDS_COUNT_MAX :])
+        return matches

@@ -16,14 +16,16 @@ from nacos_core.errors import NotReady
 from nacos_core.features.accounts.access_tokens import digest_of
 from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
 from nacos_core.features.accounts.commands import EndSession
-from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
-from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.identity import ACCOUNT_PATHS, Identity, Password, Token, read_identity
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, UNCHECKED_TTL_SECONDS
+from nacos_core.features.accounts.login_uses import ACTIVE_MS, RECHECK_MS, LoginUses, Use
+from nacos_core.features.accounts.overlaps import Login
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal, uses_argon2
 from nacos_core.features.accounts.tasks.logins import Logins
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
-from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
+from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, Claims, TokenRefused, Tokens, read_claims
 from nacos_core.limits import KEY_BYTES_MIN
 from nacos_core.server.access_notes import LOGIN, name_subject
 from nacos_core.system.stalls import PASSWORD_CHECKS
@@ -42,19 +44,20 @@ if TYPE_CHECKING:
     class CheckPassword(Protocol):
         """Checks a password in a thread. Returns False, and never calls ``complete``, if too many are waiting."""
 
-        def __call__(self, login: Password, complete: Callable[[bool], None]) -> bool: ...
+        def __call__(self, login: Password, complete: Callable[[str], None]) -> bool: ...
 
 
 LOGIN_RETRY_SECONDS: Final = 1
 _SESSION_ID_CHARACTERS: Final = 12
+_GONE: Final = "gone"
+"""Stands for a key or a password that the cluster no longer has."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Waiter:
     """A request that waits for the result of a password check."""
 
-    right: Callable[[str], None]
-    """Called with the user name."""
+    right: Callable[[Login], None]
     wrong: Callable[[], None]
     busy: Callable[[int], None]
 
@@ -112,6 +115,9 @@ class Authenticator:
         self.provider = provider
         """None: browsers cannot sign in with OpenID Connect."""
         self._directory = directory
+        self.uses: Final = LoginUses(lambda login: accounts.judge(login, wall_clock()).cause is not None)
+        self.latest_expiry_ms = 0
+        """Of the tokens that this node has issued or accepted. Sessions may have been longer before its start."""
         self._failed = FailedLogins()
         self._slow_lane = LoginQueue()
         self._backlogs = {each: LoginBacklog() for each in (None, directory)}
@@ -138,12 +144,24 @@ class Authenticator:
     def admit_open(self, request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> None:
         """See ``Guard``."""
         proceed = partial(self._proceed, request, is_open=True)
-        self._identify(request, _identity(request, parameters), proceed, lambda _: proceed(""), lambda _: proceed(""))
+
+        def pass_without_user(_reason: str) -> None:
+            self._note_ended(request)
+            proceed("")
+
+        self._identify(request, _identity(request, parameters), proceed, pass_without_user, lambda _: proceed(""))
+
+    def note_ended_login(self, request: "HttpRequest | GrpcRequest") -> bool:
+        """See ``Guard``."""
+        if (login := self._note_ended(request)) is not None:
+            subject = name_subject(request, "a new login", user=login.user, kind="login")
+            self._hub.access.note_need(subject, self._wall_clock(), is_refused=True)
+        return login is not None
 
     def build_end_session(self, request: "HttpRequest") -> EndSession:
         """Build the command that ends the session of a request. Raise ``AccountRefused`` if it has none."""
-        identity, tokens = _identity(request, request.parameters), self._tokens()
-        if isinstance(identity, Token) and tokens is not None:
+        identity = _identity(request, request.parameters)
+        if isinstance(identity, Token) and (tokens := self._find_signer(identity.text)) is not None:
             with suppress(TokenRefused):
                 claims = tokens.check(identity.text, self._wall_clock())
                 return EndSession(claims.sub, claims.exp * 1000, digest_of(identity.text))
@@ -157,71 +175,133 @@ class Authenticator:
         refuse: Callable[[str], None],
         busy: Callable[[int], None],
     ) -> None:
+        def accept(login: Login, expires_ms: int = 0) -> None:
+            if isinstance(identity, Token):  # the core knows no passwords
+                until_ms = self._limit_to_overlaps(login, expires_ms)
+                if login.key_id and _is_http_application(request):
+                    until_ms = min(until_ms, self._wall_clock() + RECHECK_MS)
+                self._hub.access.allow_token(identity.text, login.user, until_ms, login.label)
+            self._note_use(request, login, Use(expires_ms=expires_ms))
+            proceed(login.user)
+
         access_token = self._find_access_token(identity)
         if access_token is not None:
             self.accounts.tokens.note_use(access_token, self._wall_clock())
             if access_token.is_expired(self._wall_clock()):
                 refuse(TOKEN_EXPIRED)
-                return
-            if isinstance(identity, Token):  # the core knows no passwords
-                self._hub.access.allow_token(identity.text, access_token.user, access_token.expires_ms)
-            proceed(access_token.user)
+            else:
+                accept(Login(access_token.user), access_token.expires_ms)
             return
         match identity:
             case Token(text):
-                tokens = self._tokens()
+                tokens = self._find_signer(text)
                 if tokens is None:
                     busy(LOGIN_RETRY_SECONDS)
                     return
                 try:
-                    claims = tokens.check(text, self._wall_clock())
+                    login, expires_ms = self._check_token(tokens, text)
                 except TokenRefused as refusal:
                     refuse(str(refusal))
                     return
-                if self._ended.has(claims.sub, claims.exp * 1000, digest_of(text)):
-                    refuse(TOKEN_EXPIRED)
-                    return
-                if claims.roles is not None:
-                    if not self.accounts.external.admit(claims.sub, claims.roles, claims.exp * 1000):
-                        refuse(TOKEN_EXPIRED)
-                        return
-                else:
-                    sealed_by = self._sealed_by(claims.sub)
-                    if sealed_by is None or claims.sub in self.accounts.disabled or not tokens.is_of(claims, sealed_by):
-                        refuse(UNKNOWN_USER)
-                        return
-                self._hub.access.allow_token(text, claims.sub, claims.exp * 1000)
-                proceed(claims.sub)
+                self.latest_expiry_ms = max(self.latest_expiry_ms, expires_ms)
+                accept(login, expires_ms)
             case Password():
-                self._check(
-                    identity,
-                    request.remote_ip,
-                    right=proceed,
-                    wrong=partial(refuse, UNKNOWN_USER),
-                    busy=busy,
-                )
+                self._check(identity, request.remote_ip, right=accept, wrong=partial(refuse, UNKNOWN_USER), busy=busy)
             case None:
                 refuse(UNKNOWN_USER)
+
+    def _find_old_signer(self) -> Tokens | None:
+        old = self.accounts.old_key
+        return Tokens(old.key) if old is not None and old.until_ms > self._wall_clock() else None
+
+    def _find_signer(self, token: str) -> Tokens | None:
+        """Return the old key if it has signed a token, and otherwise the present one."""
+        old = self._find_old_signer()
+        return old if old is not None and old.has_signed(token) else self._tokens()
+
+    def _check_token(self, tokens: Tokens, text: str) -> tuple[Login, int]:
+        """Return the login of a token and its expiry, or raise ``TokenRefused``."""
+        claims = tokens.check(text, self._wall_clock())
+        login, expires_ms = self._read_login(tokens, claims), claims.exp * 1000
+        if self._ended.has(claims.sub, expires_ms, digest_of(text)):
+            raise TokenRefused(TOKEN_EXPIRED)
+        if claims.roles is not None and not self.accounts.external.admit(claims.sub, claims.roles, expires_ms):
+            raise TokenRefused(TOKEN_EXPIRED)
+        if self.accounts.judge(login, self._wall_clock()).cause:
+            raise TokenRefused(UNKNOWN_USER)
+        return login, expires_ms
+
+    def _read_login(self, tokens: Tokens, claims: Claims) -> Login:
+        if claims.roles is not None:
+            return Login(claims.sub, tokens.key_id)
+        seals = self.accounts.list_seals(claims.sub)
+        return Login(claims.sub, tokens.key_id, next((it for it in seals if tokens.is_of(claims, seals[it])), _GONE))
+
+    def _limit_to_overlaps(self, login: Login, until_ms: int) -> int:
+        """Return the end of a login's old password or key, if that comes first."""
+        verdict = self.accounts.judge(login, 0)
+        if verdict.has_old_password:
+            until_ms = min(until_ms, self.accounts.old_passwords[login.user].until_ms)
+        if verdict.has_old_key and self.accounts.old_key is not None:
+            until_ms = min(until_ms, self.accounts.old_key.until_ms)
+        return until_ms
+
+    def _note_use(self, request: "HttpRequest | GrpcRequest", login: Login, use: Use) -> None:
+        use.last_ms = self._wall_clock()
+        if isinstance(request, _core.GrpcRequest):
+            self._hub.access.note_login(request.connection, None if use.was_refused else login.user, login.label)
+        elif _is_http_application(request):
+            use.active_until_ms = use.last_ms + ACTIVE_MS
+        asker = request.asker
+        self.uses.note(asker.application, asker.address or request.remote_ip, login, use)
+
+    def _note_ended(self, request: "HttpRequest | GrpcRequest") -> Login | None:
+        """Note and return the login of a request, if it seems to have been valid once."""
+        identity = _identity(request, request.parameters if isinstance(request, _core.HttpRequest) else {})
+        login = None if request.is_from_tool else self._recognize(identity)
+        if login is None or not self.accounts.judge(login, self._wall_clock()).cause:
+            return None
+        self._note_use(request, login, Use(was_refused=True))
+        return login
+
+    def _recognize(self, identity: Identity) -> Login | None:
+        """Return the login of a refused token. Only reports may use it: without its key, its content is a claim."""
+        if (access_token := self._find_access_token(identity)) is not None:
+            return Login(access_token.user, expired_ms=access_token.expires_ms)
+        if not isinstance(identity, Token) or (claims := read_claims(identity.text)) is None:
+            return None
+        tokens, is_stored = self._find_signer(identity.text), self.accounts.password_hash(claims.sub) is not None
+        expired_ms = claims.exp * 1000 if 0 < claims.exp * 1000 <= self._wall_clock() else 0
+        if tokens is not None and tokens.has_signed(identity.text) and (is_stored or claims.roles is not None):
+            return self._read_login(tokens, claims)._replace(expired_ms=expired_ms)
+        return Login(claims.sub, _GONE, expired_ms=expired_ms) if is_stored else None
 
     def login(
         self,
         login: Password,
         address: str,
         *,
-        welcome: Callable[[str, str], None],
+        welcome: Callable[[str, str, int], None],
         refuse: Callable[[], None],
         busy: Callable[[int], None],
     ) -> None:
-        """Call ``welcome`` with the user name and a token if the password is right."""
+        """Call ``welcome`` with the user name, a token and its life in seconds if the password is right."""
 
-        def issue(user: str) -> None:
-            tokens = self._tokens()
+        def issue(right: Login) -> None:
+            tokens, user, now_ms, seconds = self._tokens(), right.user, self._wall_clock(), self._session_seconds
             assert tokens is not None, "passwords are only checked once the administrator is known"
-            if user == login.user:
-                sealed_by, id = self._sealed_by(user) or "", self.random_text()[:_SESSION_ID_CHARACTERS]
-                welcome(user, tokens.issue(user, self._wall_clock(), sealed_by, seconds=self._session_seconds, id=id))
-            else:
-                welcome(user, self.issue_external(user, sorted(self.accounts.external.roles_of(user))))
+            self.latest_expiry_ms = max(self.latest_expiry_ms, now_ms + seconds * 1000)
+            if not right.fingerprint:
+                roles = sorted(self.accounts.external.roles_of(user))
+                welcome(user, self.issue_external(user, roles), self.external_seconds)
+                return
+            sealed_by = self.accounts.list_seals(user)[right.fingerprint]
+            token = tokens.issue(
+                user, now_ms, sealed_by, seconds=seconds, id=self.random_text()[:_SESSION_ID_CHARACTERS]
+            )
+            # Clients renew a login after nine tenths of its life. Without a minimum, they would do so ever faster.
+            left_seconds = (self._limit_to_overlaps(right, now_ms + seconds * 1000) - now_ms) // 1000
+            welcome(user, token, min(seconds, max(left_seconds, UNCHECKED_TTL_SECONDS)))
 
         self._check(login, address, right=issue, wrong=refuse, busy=busy)
 
@@ -246,15 +326,15 @@ class Authenticator:
 
     def read(self, purpose: str, text: str) -> bytes | None:
         """Return the content of a text that was signed for this purpose; None if it is not valid."""
-        tokens = self._tokens()
-        return None if tokens is None else tokens.read_note(purpose, text)
+        notes = (each.read_note(purpose, text) for each in (self._tokens(), self._find_old_signer()) if each)
+        return next((each for each in notes if each is not None), None)
 
     def _check(
         self,
         login: Password,
         address: str,
         *,
-        right: Callable[[str], None],
+        right: Callable[[Login], None],
         wrong: Callable[[], None],
         busy: Callable[[int], None],
     ) -> None:
@@ -266,11 +346,9 @@ class Authenticator:
             if remembered is not None:
                 self._answer_external([waiter], remembered[0])
                 return
-        else:
-            is_right = self._checked_passwords.recall(login, self.accounts.fingerprint(login.user))
-            if is_right is not None:
-                self._answer_stored([waiter], login, is_right)
-                return
+        elif (matched := self._recall(login)) is not None:
+            self._answer_stored([waiter], login, matched)
+            return
         if login in self._being_checked:
             self._being_checked[login].append(waiter)
             return
@@ -283,6 +361,14 @@ class Authenticator:
             self._being_checked[login] = [waiter]
         else:
             busy(LOGIN_RETRY_SECONDS)
+
+    def _recall(self, login: Password) -> str | None:
+        """Return the fingerprint of the matching password; empty if none matches, and None if that is not known."""
+        known = {it: self._checked_passwords.recall(login, it) for it in self._list_fingerprints(login.user)}
+        return next((it for it, is_right in known.items() if is_right), None if None in known.values() else "")
+
+    def _list_fingerprints(self, user: str) -> list[str]:
+        return list(self.accounts.list_seals(user)) or [self.accounts.fingerprint(user)]
 
     def _start_next(self, directory: "Directory | None") -> None:
         """Give the place of a finished check to a waiting login. Its address may have reached a limit meanwhile."""
@@ -298,7 +384,9 @@ class Authenticator:
 
     def _start_check(self, login: Password, address: str, directory: "Directory | None") -> bool:
         if directory is None:
-            return self._check_password(login, partial(self._checked, login, address))
+            return self._check_password(
+                login, partial(self._checked, login, address, self._list_fingerprints(login.user))
+            )
         return directory.check(login, partial(self._checked_external, login, address))
 
     def _wait_seconds(self, login: Password, address: str) -> float:
@@ -314,16 +402,17 @@ class Authenticator:
         else:
             self._failed.failed(address, login.user, self._now())
 
-    def _checked(self, login: Password, address: str, is_right: bool) -> None:
-        self._count(login, address, is_right)
+    def _checked(self, login: Password, address: str, fingerprints: list[str], matched: str) -> None:
+        self._count(login, address, bool(matched))
         self._start_next(None)
-        self._checked_passwords.remember(login, self.accounts.fingerprint(login.user), is_right=is_right)
-        self._answer_stored(self._being_checked.pop(login), login, is_right)
+        for each in [matched] if matched else fingerprints:
+            self._checked_passwords.remember(login, each, is_right=bool(matched))
+        self._answer_stored(self._being_checked.pop(login), login, matched)
 
-    def _answer_stored(self, waiters: list[_Waiter], login: Password, is_right: bool) -> None:
-        if is_right:
+    def _answer_stored(self, waiters: list[_Waiter], login: Password, matched: str) -> None:
+        if matched == self.accounts.fingerprint(login.user):
             self._renew_hash(login)
-        self._answer(waiters, login.user if is_right else None)
+        self._answer(waiters, Login(login.user, fingerprint=matched) if matched else None)
 
     def _checked_external(self, login: Password, address: str, result: "ExternalIdentity | Unavailable | None") -> None:
         if isinstance(result, Exception):
@@ -341,14 +430,14 @@ class Authenticator:
             return
         user, roles = result
         self.accounts.external.admit(user, roles, self._wall_clock() + self.external_seconds * 1000)
-        self._answer(waiters, user)
+        self._answer(waiters, Login(user))
 
-    def _answer(self, waiters: list[_Waiter], user: str | None) -> None:
+    def _answer(self, waiters: list[_Waiter], login: Login | None) -> None:
         for waiter in waiters:
-            if user is None or user in self.accounts.disabled:
+            if login is None or self.accounts.judge(login, self._wall_clock()).cause:
                 waiter.wrong()
             else:
-                waiter.right(user)
+                waiter.right(login)
 
     def _find_access_token(self, identity: Identity) -> "AccessToken | None":
         """Return the access token that a request carries, as a token or as the password of any user."""
@@ -358,17 +447,17 @@ class Authenticator:
             case None:
                 return None
 
-    def _sealed_by(self, user: str) -> str | None:
-        """Return the seal of a user's tokens, which become invalid when it changes; None if the user does not exist.
-
-        The first administrator needs none: a new password comes with a new key, which ends all tokens.
-        """
-        return "" if self.accounts.is_first_administrator(user) else self.accounts.password_hash(user)
-
     def _proceed(self, request: "HttpRequest | GrpcRequest", user: str, *, is_open: bool = False) -> None:
         if user and not is_open and not request.is_from_tool:
             self._hub.access.note_first_use(name_subject(request, LOGIN, user=user), self._wall_clock())
         self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock(), is_open=is_open)
+
+
+def _is_http_application(request: "HttpRequest | GrpcRequest") -> bool:
+    """Return whether a program may go on sending this request. Those that manage accounts do not."""
+    return isinstance(request, _core.HttpRequest) and not (
+        request.is_from_tool or request.path.startswith(ACCOUNT_PATHS)
+    )
 
 
 def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:

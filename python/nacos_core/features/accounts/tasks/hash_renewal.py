@@ -21,13 +21,18 @@ _logger = logging.getLogger("nacos_core")
 
 
 def uses_argon2(basis: "Basis") -> bool:
-    """Return whether the log takes such a hash now. A new cluster must first have seen all its members."""
+    """Return whether the log takes such a hash now."""
+    return has_version(basis, ARGON2_VERSION)
+
+
+def has_version(basis: "Basis", version: int) -> bool:
+    """Return whether the log takes the commands of a version. A new cluster must first have seen all its members."""
     versions, configuration = basis.state[VersionState], basis.raft.replica.machine.state.configuration
     if configuration is None:
-        return versions.used >= ARGON2_VERSION
+        return versions.used >= version
     members = configuration.members if len(configuration.members) > 1 else ()  # a single one is this program
     seen = [versions.recorded.get(each.node_id, 0) for each in members]
-    return versions.is_common(ARGON2_VERSION, configuration.founding_version, seen)
+    return versions.is_common(version, configuration.founding_version, seen)
 
 
 def choose_hash(basis: "Basis") -> passwords.Hash:
@@ -46,7 +51,8 @@ class HashRenewal:
 
     def offer(self, login: "Password") -> None:
         """Renew the hash of a correct password, if it is old. After a failure it stays until the next login."""
-        stored = self._basis.state[Accounts].password_hash(login.user)
+        accounts = self._basis.state[Accounts]
+        stored = accounts.password_hash(login.user) if accounts.old_key is None else None
         if stored and not passwords.is_argon2(stored) and login.user not in self._users and uses_argon2(self._basis):
             self._users.add(login.user)
             self._basis.tasks("logins").start_soon(self._renew, login, stored)

@@ -51,8 +51,11 @@ class Logins:
         self._idle = trio.Event()
         self._tokens: tuple[bytes, Tokens] | None = None
 
-    def check(self, login: "Password", complete: Callable[[bool], None]) -> bool:
-        """Check a login in the background, then call ``complete``. Return False if too many logins are waiting."""
+    def check(self, login: "Password", complete: Callable[[str], None]) -> bool:
+        """Check a login in the background. Return False if too many logins are waiting.
+
+        ``complete`` gets the fingerprint of the matching password, which may have ended meanwhile, or an empty text.
+        """
         if self._accounts.administrator is None or self._waiting >= limits.LOGINS_WAITING_MAX:
             return False
         if not self._waiting:
@@ -73,21 +76,22 @@ class Logins:
             self._tokens = (administrator.token_key, Tokens(administrator.token_key))
         return None if administrator is None or self._tokens is None else self._tokens[1]
 
-    async def _check(self, login: "Password", complete: Callable[[bool], None]) -> None:
+    async def _check(self, login: "Password", complete: Callable[[str], None]) -> None:
         try:
             administrator = self._accounts.administrator
             assert administrator is not None, "checked before the task was started"
-            password_hash = self._accounts.password_hash(login.user)
+            hashes, matched = self._accounts.list_hashes(login.user), ""
             # Hash for unknown users as well, so that the response time does not reveal which users exist.
-            stored = password_hash or (make_decoy() if self._uses_argon2() else administrator.password_hash)
+            decoy = make_decoy() if self._uses_argon2() else administrator.password_hash
             async with self._limiter:
-                is_password = await self._run_in_thread(verify_password, login.password, stored, abandon_on_cancel=True)
-            # The user may have been removed or changed in the meantime.
-            is_user = password_hash is not None and fingerprint(password_hash) == self._accounts.fingerprint(login.user)
+                for stored in hashes or [decoy]:
+                    if await self._run_in_thread(verify_password, login.password, stored, abandon_on_cancel=True):
+                        matched = fingerprint(stored) if hashes else ""
+                        break
         finally:
             self._waiting -= 1
             if not self._waiting:
                 self._idle.set()
         self._record_wait(self._busy_since, trio.current_time())
-        complete(is_password and is_user)
+        complete(matched)
         self._process_events()

@@ -1,4 +1,4 @@
-"""Ends access tokens and logins of external users that have expired, on each node for its own connections."""
+"""Ends expired access tokens, old passwords and logins of external users, on each node for its own connections."""
 
 from typing import TYPE_CHECKING, Final
 
@@ -18,3 +18,5 @@ async def run_token_expiry(*, accounts: "Accounts", wall_clock: "WallClock") -> 
         await trio.sleep(ACCESS_TOKEN_EXPIRY_SECONDS)
         accounts.tokens.end_expired(wall_clock())
         accounts.external.end_expired(wall_clock())
+        if any(each.until_ms <= wall_clock() for each in accounts.old_passwords.values()):
+            accounts.cut_off_ended(wall_clock())  # also while no leader can write the end to the log

@@ -32,6 +32,27 @@ struct Token {
     user: Box<str>,
     /// Wall-clock time at which the token expires.
     until_ms: u64,
+    login: Arc<str>,
+    /// The user as it was stored then, and its copy with the login. So a request needs no copy of its own.
+    prepared: Option<(Arc<User>, Arc<User>)>,
+}
+
+impl Token {
+    fn label(&self, user: &Arc<User>) -> Arc<User> {
+        match &self.prepared {
+            Some((stored, labelled)) if Arc::ptr_eq(stored, user) => Arc::clone(labelled),
+            _ => Arc::new(User { login: Some(Arc::clone(&self.login)), ..User::clone(user) }),
+        }
+    }
+}
+
+/// The logins of a gRPC connection. Python labels each by its password and its key, and decides when it ends.
+#[derive(Debug, Default)]
+pub(super) struct ConnectionLogin {
+    /// That of the latest accepted request. The pushes depend on it.
+    pub accepted: Arc<str>,
+    /// That of a later request, which was refused.
+    pub refused: Option<Box<str>>,
 }
 
 #[derive(Debug, Default)]
@@ -58,8 +79,8 @@ pub struct Access {
     tokens: HashMap<Box<str>, Token, RandomState>,
     /// User of the latest request on each gRPC connection. Pushes are checked against the permissions of this user.
     connection_users: HashMap<ConnectionId, Box<str>, RandomState>,
-    /// The connections whose last token has a former key. They still get pushes, but could not subscribe again.
-    stale: HashSet<ConnectionId, RandomState>,
+    /// An entry outlasts the user of its connection, so that a report can say what has ended.
+    pub(super) logins: HashMap<ConnectionId, ConnectionLogin, RandomState>,
 }
 
 impl Access {
@@ -95,7 +116,7 @@ impl Access {
         let role = |name: &String| self.roles.get(&**name).cloned().unwrap_or_else(|| role(name, Vec::new(), None));
         let roles = roles.map(|names| names.iter().map(role).collect());
         let last_use_ms = self.users.get(name).map(|user| Arc::clone(&user.last_use_ms)).unwrap_or_default();
-        self.users.insert(name.into(), Arc::new(User { name: name.into(), roles, last_use_ms }));
+        self.users.insert(name.into(), Arc::new(User { name: name.into(), roles, last_use_ms, login: None }));
         self.review_withheld();
     }
 
@@ -130,14 +151,17 @@ impl Access {
         self.first_uses.forget(|each| Some(each) == user);
     }
 
-    /// Note that a new key has ended the logins of all users, except those that are `kept`.
-    pub fn end_logins(&mut self, kept: impl Fn(&str) -> bool) {
-        self.stale = self.connection_users.iter().filter(|(_, user)| !kept(user)).map(|(id, _)| *id).collect();
-        self.first_uses.forget(|user| !kept(user));
+    /// Return the labels of the logins by which connections get pushes.
+    pub fn list_labels(&self) -> Vec<String> {
+        let logins = self.connection_users.keys().filter_map(|connection| self.logins.get(connection));
+        let labels: HashSet<&str, RandomState> = logins.map(|login| &*login.accepted).collect();
+        labels.into_iter().map(str::to_owned).collect()
     }
 
-    pub(super) fn is_stale(&self, connection: ConnectionId) -> bool {
-        self.stale.contains(&connection)
+    /// Revoke the tokens with some labels, and stop pushes to their connections until they show another login.
+    pub fn end_logins(&mut self, has_ended: impl Fn(&str) -> bool) {
+        self.tokens.retain(|_, token| !has_ended(&token.login));
+        self.connection_users.retain(|id, _| self.logins.get(id).is_none_or(|login| !has_ended(&login.accepted)));
     }
 
     /// Let Python check the tokens of a user again. Pushes continue.
@@ -147,14 +171,16 @@ impl Access {
 
     /// Accept `token` for `user` until `until_ms`. If the token limit is reached, remove the expired tokens first, then
     /// all others.
-    pub fn allow(&mut self, token: &str, user: &str, until_ms: u64, now_ms: u64) {
+    pub fn allow(&mut self, token: &str, user: &str, login: &str, until_ms: u64, now_ms: u64) {
         if self.tokens.len() >= crate::limits::TOKENS_COUNT_MAX {
             self.tokens.retain(|_, token| token.until_ms > now_ms);
             if self.tokens.len() >= crate::limits::TOKENS_COUNT_MAX {
                 self.tokens.clear();
             }
         }
-        self.tokens.insert(token.into(), Token { user: user.into(), until_ms });
+        let mut known = Token { user: user.into(), until_ms, login: login.into(), prepared: None };
+        known.prepared = self.users.get(user).map(|stored| (Arc::clone(stored), known.label(stored)));
+        self.tokens.insert(token.into(), known);
     }
 
     /// Return the sender of an HTTP request. Without method and path, it needs a login on any route.
@@ -177,7 +203,7 @@ impl Access {
         }
         let text = credentials.token().filter(|text| !text.is_empty());
         match text.and_then(|text| self.tokens.get(text)).filter(|token| token.until_ms > now_ms) {
-            Some(token) => self.admit(&token.user, is_open, now_ms),
+            Some(token) => self.admit(&token.user, Some(token), is_open, now_ms),
             None if is_open && text.map_or_else(|| !credentials.has_others(), |text| text == PLACEHOLDER_TOKEN) => {
                 Sender::Application(None)
             }
@@ -186,8 +212,9 @@ impl Access {
     }
 
     /// Return the sender of a request of an authenticated user, and note that use.
-    fn admit(&self, name: &str, is_open: bool, now_ms: u64) -> Sender {
-        let user = self.users.get(name).inspect(|user| user.note_use(now_ms)).cloned();
+    fn admit(&self, name: &str, token: Option<&Token>, is_open: bool, now_ms: u64) -> Sender {
+        let user = self.users.get(name).inspect(|user| user.note_use(now_ms));
+        let user = user.map(|user| token.map_or_else(|| Arc::clone(user), |token| token.label(user)));
         if is_open { Sender::Application(user) } else { user.map_or(Sender::Unknown, Sender::User) }
     }
 
@@ -219,25 +246,36 @@ impl Access {
         self.users.get(name).map_or(Sender::Unknown, |user| Sender::User(Arc::clone(user)))
     }
 
-    /// Return whether the previous request on a connection had another user, or a token of a former key.
+    /// Return whether the previous request on a connection had another user or another login.
     pub fn is_new_connection_user(&self, connection: ConnectionId, sender: &Sender) -> bool {
-        let is_other = |name: &str| self.connection_users.get(&connection).is_none_or(|known| **known != *name);
-        sender.name().is_some_and(|name| is_other(name) || self.is_stale(connection))
+        sender.user().is_some_and(|user| self.differs(connection, &user.name, user.login.as_deref()))
+    }
+
+    fn differs(&self, connection: ConnectionId, user: &str, login: Option<&str>) -> bool {
+        let is_other = |login: &str| {
+            self.logins.get(&connection).is_none_or(|known| *known.accepted != *login || known.refused.is_some())
+        };
+        self.connection_users.get(&connection).is_none_or(|known| **known != *user) || login.is_some_and(is_other)
     }
 
     /// Remember the user of the latest request on a connection.
     pub fn set_connection_user(&mut self, connection: ConnectionId, sender: &Sender) {
-        if let Some(name) = sender.name() {
-            self.connection_users.insert(connection, name.into());
-            self.stale.remove(&connection);
-            self.review_withheld();
+        // A user must never get pushes by the label of another one.
+        if let Some(user) = sender.user().filter(|it| it.login.is_some() || !self.logins.contains_key(&connection)) {
+            self.accept(connection, &user.name, user.login.clone());
         }
+    }
+
+    fn accept(&mut self, connection: ConnectionId, user: &str, login: Option<Arc<str>>) {
+        self.connection_users.insert(connection, user.into());
+        self.logins.extend(login.map(|accepted| (connection, ConnectionLogin { accepted, refused: None })));
+        self.review_withheld();
     }
 
     /// Forget the user of a closed connection.
     pub fn forget_connection_user(&mut self, connection: ConnectionId) {
         self.connection_users.remove(&connection);
-        self.stale.remove(&connection);
+        self.logins.remove(&connection);
         self.review_withheld();
     }
 
@@ -290,13 +328,32 @@ impl Hub {
     }
 
     pub fn allow_token(&mut self, token: &str, user: &str, until_ms: u64) {
-        self.state.stores.write().access.allow(token, user, until_ms, self.state.now_ms);
+        self.allow_login(token, user, "", until_ms);
+    }
+
+    /// Accept a token, whose connections then have the label `login`.
+    pub fn allow_login(&mut self, token: &str, user: &str, login: &str, until_ms: u64) {
+        self.state.stores.write().access.allow(token, user, login, until_ms, self.state.now_ms);
+    }
+
+    /// Remember the login of a gRPC request that Python has accepted for `user`, or else refused.
+    pub fn note_login(&mut self, connection: ConnectionId, user: Option<&str>, login: &str) {
+        if user.is_some_and(|user| !self.state.stores.access.differs(connection, user, Some(login))) {
+            return;
+        }
+        let stores = self.state.stores.write();
+        if stores.clients.get(connection).is_some() {
+            match user {
+                Some(user) => stores.access.accept(connection, user, Some(login.into())),
+                None => stores.access.logins.entry(connection).or_default().refused = Some(login.into()),
+            }
+        }
     }
 
     /// Resume a delegated request of an unknown sender after Python has authenticated `user`. If its route `is_open`,
     /// an empty name lets it go on without a user.
     pub fn proceed(&mut self, id: ConnectionId, call: CallId, user: &str, is_open: bool, now_ms: u64) {
-        let sender = self.state.stores.access.admit(user, is_open, now_ms);
+        let sender = self.state.stores.access.admit(user, None, is_open, now_ms);
         self.proceed_from(id, call, Some(sender), now_ms);
     }
 
@@ -349,7 +406,7 @@ mod tests {
     fn token_is_accepted_until_it_expires() {
         let mut access = Access::new(true, None);
         access.set_user("ann", None);
-        access.allow("good", "ann", 100, 0);
+        access.allow("good", "ann", "", 100, 0);
         let name = |token, now_ms| access.grpc_sender(&token, now_ms).name().map(str::to_owned);
         assert_eq!(name(Some("good"), 99).as_deref(), Some("ann"));
         assert_eq!(name(Some("good"), 100), None);
@@ -374,7 +431,7 @@ mod tests {
     #[test]
     fn permission_changes_apply_to_tokens_and_listeners() {
         let mut access = Access::new(true, None);
-        access.allow("token", "ann", 100, 0);
+        access.allow("token", "ann", "", 100, 0);
         assert!(matches!(access.grpc_sender(&Some("token"), 0), Sender::Unknown), "unknown user");
         access.set_user("ann", Some(&["others".into(), "dev".into()]));
         access.set_role("dev", reads("dev:*:*"), None);
@@ -395,7 +452,7 @@ mod tests {
         access.end_tokens(Some("ann"));
         assert!(matches!(access.grpc_sender(&Some("token"), 0), Sender::Unknown));
         assert!(!may_read(&access.connection_sender(7)));
-        access.set_connection_user(7, &access.user("ann"));
+        access.set_connection_user(7, &sender);
         access.end_tokens(None);
         assert!(may_read(&access.connection_sender(7)), "pushes continue after revoking all tokens");
         access.remove_user("ann");

@@ -190,6 +190,8 @@ pub struct User {
     pub roles: Option<Vec<Arc<Role>>>,
     /// Wall-clock time of its last request to this node, to the second; 0 if there was none.
     pub last_use_ms: Arc<AtomicU64>,
+    /// As the sender of a request: the label of its login (`ConnectionLogin`), if the core has recognized the token.
+    pub login: Option<Arc<str>>,
 }
 
 impl User {
@@ -287,7 +289,7 @@ mod tests {
 
     fn user_with(grants: Vec<Grant>) -> Sender {
         let roles = Some(vec![Arc::new(Role { name: "dev".into(), grants, networks: None })]);
-        Sender::User(Arc::new(User { name: "ann".into(), roles, last_use_ms: Arc::default() }))
+        Sender::User(Arc::new(User { name: "ann".into(), roles, last_use_ms: Arc::default(), login: None }))
     }
 
     fn covers(pattern: &str, kind: Kind, key: KeyParts<'_>) -> bool {

@@ -1,11 +1,13 @@
 //! What open connections lack. Their clients may send no request for days, and fail when they connect again.
 
-use super::decisions::{describe, name_subject};
-use super::refusals::{Occasion, Subject};
+use super::decisions::{Source, describe, name_subject};
+use super::refusals::{Occasion, Subject, shorten};
 use super::{Action, Kind, Resource, Sender};
 use crate::registry::Publisher;
 use crate::serve::stores::Stores;
 use crate::serve::{Client, ConnectionId, Hub};
+
+type LoginRow = ([String; 4], bool);
 
 impl Stores {
     /// Return the permissions that a client needs to keep its subscriptions, watches and instances.
@@ -37,9 +39,36 @@ impl Hub {
         (next, clients.iter().filter_map(|client| self.check_client(client, namespace, now_ms)).collect())
     }
 
+    /// Return the logins of up to `count` clients, in pages like `note_standing`. Each has application, address, the
+    /// accepted and the refused label, and whether the connection still has its user.
+    pub fn list_logins(
+        &self,
+        namespace: &str,
+        place: ConnectionId,
+        count: usize,
+    ) -> (Option<ConnectionId>, Vec<LoginRow>) {
+        let (clients, next) = self.state.stores.clients.shared_page(place, count);
+        (next, clients.iter().filter_map(|client| self.describe_login(client, namespace)).collect())
+    }
+
+    fn describe_login(&self, client: &Client, namespace: &str) -> Option<LoginRow> {
+        let stores = &self.state.stores;
+        let login = stores.access.logins.get(&client.connection)?;
+        let needs = if namespace.is_empty() { Vec::new() } else { stores.list_standing(client.connection) };
+        if !needs.is_empty() && !needs.iter().any(|(_, resource)| self.reaches(*resource, namespace)) {
+            return None;
+        }
+        let refused = login.refused.as_deref().unwrap_or_default();
+        let texts: [&str; 4] = [shorten(client.application()), &client.remote_ip, &login.accepted, refused];
+        Some((texts.map(str::to_owned), stores.access.connection_sender(client.connection).name().is_some()))
+    }
+
     fn check_client(&self, client: &Client, namespace: &str, now_ms: u64) -> Option<Subject<String>> {
         let stores = &self.state.stores;
         let sender = stores.access.connection_sender(client.connection);
+        if matches!(sender, Sender::Unknown) && stores.access.logins.contains_key(&client.connection) {
+            return None; // it needs a new login, and no new permission: see `list_logins`
+        }
         let mut needs = stores.list_standing(client.connection);
         let is_idle = needs.is_empty();
         needs.retain(|(_, resource)| namespace.is_empty() || self.reaches(*resource, namespace));
@@ -48,12 +77,8 @@ impl Hub {
                 stores.note((&sender, client), describe(action, resource), Occasion::Observed, now_ms);
             }
         }
-        let doubt = match sender {
-            _ if client.is_command() => return None,
-            Sender::Unknown if is_idle && stores.access.observes => "idle",
-            Sender::User(_) if stores.access.is_stale(client.connection) && (is_idle || !needs.is_empty()) => "stale",
-            _ => return None,
-        };
-        Some(name_subject(stores, (&sender, client), ["", doubt, namespace, "", ""]).map(str::to_owned))
+        let is_in_doubt =
+            matches!(sender, Sender::Unknown) && is_idle && stores.access.observes && !client.is_command();
+        is_in_doubt.then(|| name_subject(stores, (&sender, client), ["", "idle", namespace, "", ""]).map(str::to_owned))
     }
 }
