@@ -6,7 +6,7 @@
 
 use super::Refusal;
 use crate::limits::{HEAD_BYTES_MAX, HEADERS_COUNT_MAX, HEADERS_IDLE_COUNT_MAX};
-use memchr::memchr;
+use memchr::{memchr, memmem};
 
 /// A range of the request's bytes, relative to the first one. `HEAD_BYTES_MAX` ensures that 32 bits are enough.
 #[derive(Debug, Clone, Copy, Default)]
@@ -51,7 +51,7 @@ pub(super) struct Head {
     keep_alive: bool,
     expects_continue: bool,
     is_from_page: bool,
-    has_language: bool,
+    has_browser_sign: bool,
 }
 
 impl Head {
@@ -183,7 +183,11 @@ impl Head {
             // Only browsers send these headers, for requests from web pages.
             6 if name.eq_ignore_ascii_case(b"origin") => self.is_from_page = true,
             14 if name.eq_ignore_ascii_case(b"sec-fetch-site") => self.is_from_page = true,
-            15 if name.eq_ignore_ascii_case(b"accept-language") => self.has_language = true,
+            15 if name.eq_ignore_ascii_case(b"accept-language") => self.has_browser_sign = true,
+            // Chromium without a window may have no language, but its pages cannot change this header.
+            10 if value.starts_with(b"Mozilla/") && name.eq_ignore_ascii_case(b"user-agent") => {
+                self.has_browser_sign |= memmem::find(value, b"HeadlessChrome/").is_some();
+            }
             10 if name.eq_ignore_ascii_case(b"connection") => {
                 for option in value.split(|&byte| byte == b',') {
                     let option = option.trim_ascii();
@@ -249,8 +253,8 @@ impl Head {
         self.is_head
     }
 
-    pub(super) fn has_language(&self) -> bool {
-        self.has_language
+    pub(super) fn has_browser_sign(&self) -> bool {
+        self.has_browser_sign
     }
 
     pub(super) fn is_from_page(&self) -> bool {

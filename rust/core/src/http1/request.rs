@@ -64,7 +64,7 @@ impl<'a> Request<'a> {
     /// `is_from_page`. A page can empty `Accept-Language` but not remove it, and cannot add `Sec-Fetch-Mode`, which
     /// Node.js sends with it. Some HTTP libraries look the same.
     pub fn is_like_plain_browser(&self) -> bool {
-        self.head.is_some_and(Head::has_language) && self.header("sec-fetch-mode").is_none()
+        self.head.is_some_and(Head::has_browser_sign) && self.header("sec-fetch-mode").is_none()
     }
 
     /// Return whether the body is a form: `application/x-www-form-urlencoded`. The charset is ignored, because clients
