@@ -46,6 +46,7 @@ class World:
             own_address=ip_address("192.0.2.53"),
             is_serving=lambda: self.is_serving,
             rng=rng,
+            is_enforced=lambda namespace: namespace == "vault",
         )
 
     def register(self, name: str, *instances: Instance, group: str = "DEFAULT_GROUP", space: str = "public") -> None:
@@ -156,6 +157,33 @@ def test_protected_service_returns_all_instances() -> None:
         world.hub.naming.change_metadata("public", "DEFAULT_GROUP", "orders", write_change(update), NOW_MS)
         assert sorted(world.records(name)) == expected
         assert len(world.records(name, "SRV")) == len(expected)
+
+
+@pytest.mark.parametrize(
+    ("service", "group", "name"),
+    [
+        ("orders", "DEFAULT_GROUP", "Orders.nacos"),
+        ("orders", "DEFAULT_GROUP", "orders.DEFAULT_GROUP.nacos"),
+        ("orders", "shop", "orders.shop.nacos"),
+        ("com.shop.orders", "DEFAULT_GROUP", "com.shop.orders.nacos"),
+    ],
+)
+def test_short_name_resolves_in_the_public_namespace(service: str, group: str, name: str) -> None:
+    world = World()
+    world.register(service, at("10.0.0.2"), group=group, space="dev")
+    assert world.records(name) == []
+    world.register(service, at("10.0.0.1"), group=group)
+    assert world.records(name) == world.records(f"10-0-0-1.{name}") == ["10.0.0.1"]
+    assert world.records(name, "SRV") == world.records(f"_http._tcp.{name}", "SRV") == [f"0 100 80 10-0-0-1.{name}."]
+    assert (world.code(name.partition(".")[2]), world.code(f"other.{name}")) == ("NOERROR", "NXDOMAIN")
+
+
+@pytest.mark.parametrize("name", ["orders.shop.dev", "absent.shop.dev", "a.DEFAULT_GROUP.empty", "a.any.vault"])
+def test_short_name_takes_no_callers_of_another_namespace(name: str) -> None:
+    world = World()
+    world.register("orders", at("10.0.0.1"), group="shop", space="dev")
+    world.register(name, at("10.0.0.2"))
+    assert "10.0.0.2" not in world.records(f"{name}.nacos")
 
 
 def test_longest_service_name_wins() -> None:

@@ -91,6 +91,7 @@ class DnsAnswers:
     own_address: Address | None = None
     is_serving: Callable[[], bool]
     rng: Callable[[], float]
+    is_enforced: Callable[[str], bool] = lambda namespace: False
     _logged: set[tuple[Key, ...]] = field(default_factory=set)
     """Ambiguous services that are logged already."""
 
@@ -137,7 +138,7 @@ class DnsAnswers:
             return dns.rcode.NOERROR
         # Labels may contain UTF-8, because names of services may.
         labels = [label.decode("utf-8", "replace") for label in name.relativize(_ZONE_NAME).labels]
-        match resolve(labels, self.lookup):
+        match resolve(labels, self.lookup, self.is_enforced):
             case FoundService(key):
                 self._fill_service(name, key, kind, response)
             case FoundPorts(key):

@@ -1,4 +1,4 @@
-"""Resolves DNS names of the form ``<service>.<group>.<namespace>.nacos``.
+"""Resolves DNS names of the form ``<service>[.<group>[.<namespace>]].nacos``.
 
 Names of services and groups may contain dots and upper-case letters, but DNS names are not case-sensitive (RFC 4343). A
 name may therefore match several services, and the one with the longest service name wins. Services that differ only in
@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 
 Lookup: TypeAlias = Callable[[str, str], tuple[Sequence[Key], bool]]
 """Finds services by namespace and dotted name: longest name first, and whether other names end with this one."""
@@ -62,8 +62,29 @@ class Unknown:
 Resolution: TypeAlias = FoundService | FoundPorts | FoundInstance | ParentZone | Ambiguous | Unknown
 
 
-def resolve(labels: Sequence[str], lookup: Lookup) -> Resolution:
-    """Resolve the labels before ``nacos``."""
+def resolve(labels: Sequence[str], lookup: Lookup, is_enforced: Callable[[str], bool]) -> Resolution:
+    """Resolve the labels before ``nacos``: as a full name, or else as a short one, which Nacos 3.3 has."""
+    found = _resolve_full(labels, lookup)
+    if not labels or not isinstance(found, ParentZone | Unknown) or _is_full(labels, lookup, is_enforced):
+        return found
+    for defaults in ([DEFAULT_NAMESPACE], [DEFAULT_GROUP, DEFAULT_NAMESPACE]):
+        short = _resolve_full([*labels, *defaults], lookup)
+        if isinstance(short, ParentZone):
+            found = short
+        elif not isinstance(short, Unknown):
+            return short
+    return found
+
+
+def _is_full(labels: Sequence[str], lookup: Lookup, is_enforced: Callable[[str], bool]) -> bool:
+    """Return whether a name ends with a group and a namespace. No service of ``public`` may take its callers."""
+    if len(labels) < 3:
+        return False
+    *_, group, namespace = labels
+    return group.upper() == DEFAULT_GROUP or is_enforced(namespace) or lookup(namespace, group)[1]
+
+
+def _resolve_full(labels: Sequence[str], lookup: Lookup) -> Resolution:
     if len(labels) < 2:
         # The zone itself, or any namespace. Namespaces need no entry.
         return ParentZone()

@@ -91,6 +91,7 @@ class DnsPort:
         own_address = ipaddress.ip_address(address)
         self._answers = DnsAnswers(
             lookup=self._find_open,
+            is_enforced=lambda namespace: hub.access.is_enforced(namespace),
             draw=hub.naming.sample_instances,
             has_address=hub.naming.has_address,
             own_address=None if own_address.is_unspecified else own_address,
