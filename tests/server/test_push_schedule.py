@@ -41,6 +41,7 @@ def test_merge_time_follows_the_cost(count: int, size_bytes: int, seconds: float
 
 def test_merge_time_grows_while_many_services_change_but_not_for_a_large_one() -> None:
     schedule = PushSchedule(0.1)
+    schedule.record_subscriptions(10_000)  # a site starts
     schedule.record_push(KEY, 0.0, subscribers_count=10_000, size_bytes=0)
     seconds = [schedule.merge_seconds]
     for number in range(100):
@@ -57,3 +58,14 @@ def test_merge_time_grows_while_many_services_change_but_not_for_a_large_one() -
 )
 def test_first_pushes_wait_longer_only_in_a_crowd(merge_seconds: float | None, count: int, seconds: float) -> None:
     assert PushSchedule(merge_seconds).find_patience(count) == seconds
+
+
+def test_merge_time_is_long_only_while_the_node_has_no_time_to_spare() -> None:
+    schedule, now, seconds = PushSchedule(0.1), 0.0, []
+    for services_per_second in (130, 400, 130):
+        for _ in range(5 * services_per_second):
+            schedule.advance(now := now + 1 / services_per_second)
+            schedule.record_subscriptions(40_000)
+            schedule.record_push(("public", "G", str(now)), now, subscribers_count=100, size_bytes=0)
+        seconds.append(schedule.merge_seconds)
+    assert seconds == [0.2, 1.0, 0.2]

@@ -2,12 +2,12 @@
 
 The first change of a service is pushed at once. Later changes within the merge time are pushed together at its end. The
 merge time grows with the cost of the last push, so one service gets a bounded share of the processor and the network.
-It also grows while many services change, as when a whole site starts.
+It also grows while many services change: a little if the node has time to spare, and more if a whole site starts.
 """
 
 import heapq
 from itertools import count
-from math import inf
+from math import exp, inf
 from typing import Final
 
 from nacos_core.common.names import Key
@@ -21,13 +21,19 @@ MERGE_SECONDS_MAX: Final = 5.0
 NODE_PUSHES_PER_SECOND: Final = 5000
 """Above this rate for all services together, the merge time grows up to ``NODE_MERGE_SECONDS_MAX``."""
 NODE_MERGE_SECONDS_MAX: Final = 1.0
+SPARE_PUSHES_PER_SECOND: Final = 25_000
+"""Below this rate, the node has time to spare, and the merge time grows only up to ``SPARE_MERGE_SECONDS_MAX``."""
+SPARE_MERGE_SECONDS_MAX: Final = 0.2
+"""A replaced instance is two changes in a row, so its new address always waits for the whole merge time."""
+SUBSCRIPTION_PUSHES_COUNT: Final = 10
+"""A new subscription counts for this many pushes in that rate: its client also connects, registers and listens."""
 NEW_SUBSCRIBERS_PER_SECOND: Final = 1000
 """First pushes wait one second for this number of connections that wait with them, up to ``PATIENCE_SECONDS_MAX``."""
 PATIENCE_SECONDS_MAX: Final = 2.0
 SERVICES_AT_ONCE_COUNT: Final = 16
 """Number of services to push before other tasks run. After the failure of a member, thousands change together."""
 _COUNTED_SUBSCRIBERS_MAX: Final = 500
-"""One service counts for at most this many in that rate, so that it does not delay the others."""
+"""One service counts for at most this many in the rates of the node, so that it does not delay the others."""
 
 
 class PushSchedule:
@@ -45,6 +51,10 @@ class PushSchedule:
         self._merges: list[tuple[float, int, Key, int]] = []
         """A heap: end of each merge time, with its service and the subscribers that it counts for."""
         self._subscribers_count = 0
+        self._subscriptions_count = 0
+        self._pushes_per_second = 0.0
+        """A moving average over about one second, at ``_advanced_at``."""
+        self._advanced_at = -inf
         self._changed: set[Key] = set()
         self._pushes: list[tuple[float, int, Key]] = []
         """A heap: when each changed service is pushed. A merge time without a change needs no timer."""
@@ -54,7 +64,14 @@ class PushSchedule:
         """Return the merge time of a small service under the current load."""
         if self._merge_seconds is None:
             return 0.0
-        return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, NODE_MERGE_SECONDS_MAX))
+        has_spare_time = self._pushes_per_second < SPARE_PUSHES_PER_SECOND
+        seconds_max = SPARE_MERGE_SECONDS_MAX if has_spare_time else NODE_MERGE_SECONDS_MAX
+        return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, seconds_max))
+
+    def record_subscriptions(self, total_count: int) -> None:
+        """Note the number of all subscriptions. Its growth counts as load."""
+        self._pushes_per_second += SUBSCRIPTION_PUSHES_COUNT * max(0, total_count - self._subscriptions_count)
+        self._subscriptions_count = total_count
 
     def find_patience(self, new_subscribers_count: int) -> float:
         """Return how long a small first push may wait for a response that carries it; 0 unless many clients wait."""
@@ -63,6 +80,8 @@ class PushSchedule:
 
     def advance(self, now: float) -> None:
         """End the merge times that are over. Call this before changes are recorded."""
+        self._pushes_per_second *= exp(self._advanced_at - now)
+        self._advanced_at = now
         while self._merges and self._merges[0][0] <= now:
             _, _, key, counted = heapq.heappop(self._merges)
             self._subscribers_count -= counted
@@ -89,6 +108,7 @@ class PushSchedule:
         self._ends_at[key] = ends_at = now + max(self.merge_seconds, min(cost_seconds, MERGE_SECONDS_MAX))
         counted = min(subscribers_count, _COUNTED_SUBSCRIBERS_MAX)
         self._subscribers_count += counted
+        self._pushes_per_second += counted
         heapq.heappush(self._merges, (ends_at, next(self._serials), key, counted))
 
     def take_due(self, now: float) -> list[Key]:
