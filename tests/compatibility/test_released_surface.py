@@ -10,7 +10,7 @@ import pytest
 from released import surface
 
 FILES = {"0.1.0": "surface.json"} | {
-    release: f"{release}/surface.json" for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0")
+    release: f"{release}/surface.json" for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
 }
 
 

@@ -53,6 +53,8 @@ ai get prompt p --output saved; ai diff prompt p 2.0.0; ai offline prompt p 2.0.
 cluster list; cluster finish-upgrade; cluster resume; cluster unmerged; key status; key new k; key rotate k
 backup b; restore b --inspect --match '*/a.yaml'; restore b --data restored; tls init --folder certificates
 role remove devs ann; role remove devs --all-users; user remove ann; user remove ann
+config set k.yaml 'a: 1'; config key set k.yaml a 2 b x; config key list k.yaml; config key get k.yaml a
+config key remove k.yaml b; config key get k.yaml b; config key history k.yaml a
 """
 _VARYING = re.compile(
     r"\d{4}-\d\d-\d\d[T ][\d:.]+|127\.0\.0\.1:\d+|\d+ bytes|(entry|term) \d+|\b[0-9a-f]{12,16}\b|[\w.-]{32,}"

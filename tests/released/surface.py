@@ -32,7 +32,7 @@ SINGLE_NAMES = (
 ADMINISTRATION = (
     *("access.Access", "accounts.Permissions", "accounts.Roles", "accounts.Tokens", "accounts.Users", "ai.AiRegistry"),
     *("backups.Backups", "changes.Changes", "cluster.Cluster", "config.Configurations", "gray.GrayReleases"),
-    *("namespaces.Namespaces", "naming.Services", "values.Values", "webhooks.Webhooks"),
+    *("keys.Keys", "namespaces.Namespaces", "naming.Services", "values.Values", "webhooks.Webhooks"),
 )
 """The parts of a client, such as `client.changes`."""
 PARTS = ("config", "naming", "locks")

@@ -13,7 +13,7 @@ import pytest
 from compatibility.process.test_rolling_upgrade import (
     RELEASED,
     RELEASED_0_2,
-    RELEASED_0_5,
+    RELEASED_0_6,
     RELEASES,
     WITHIN_S,
     each_release,
@@ -84,7 +84,7 @@ def wait_compared(nodes: list[NodeProcess]) -> None:
     assert [gauge(each, "repairs_total") for each in nodes] == [0] * len(nodes)
 
 
-@each_release("0.2.0", "0.3.0", "0.4.0")
+@each_release("0.2.0", "0.3.0", "0.4.0", "0.5.0")
 def test_way_back_ends_only_with_the_step(
     cluster_of: Callable[..., ClusterProcess], release: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -108,7 +108,7 @@ def test_way_back_ends_only_with_the_step(
         assert a.ask("ACQUIRE", expiredTime=14_000)["result"]
         restart(second, sys.executable)
         cluster.leader()
-    assert upgrade(last) == {"release": "0.6.0", "isFinished": False, "olderMembers": [], "oldestRelease": release}
+    assert upgrade(last) == {"release": "0.7.0", "isFinished": False, "olderMembers": [], "oldestRelease": release}
     assert (
         restore_with(released, back_up(first, tmp_path / "before.backup"), tmp_path / "restored" / "data").returncode
         == 0
@@ -133,7 +133,7 @@ def test_way_back_ends_only_with_the_step(
     refused = restore_with(released, back_up(second, tmp_path / "after.backup"), tmp_path / "refused")
     assert (refused.returncode, "upgrade it" in refused.stderr) == (1, True)
     last.launch()
-    wait_for_log(last, "before 0.6.0 is no longer possible", WITHIN_S)
+    wait_for_log(last, "before 0.7.0 is no longer possible", WITHIN_S)
     last.end(within_s=WITHIN_S)
     last.use(released)
     last.launch()
@@ -142,12 +142,12 @@ def test_way_back_ends_only_with_the_step(
     shutil.rmtree(last.data)
     shutil.move(folder_before, last.data)
     last.launch()
-    wait_for_log(last, "cluster version 6: upgrade node", WITHIN_S)
+    wait_for_log(last, "cluster version 7: upgrade node", WITHIN_S)
     restart(last, sys.executable)
     assert (upgrade(last)["isFinished"], messages(last.port)) == (True, ["old", "new"])
 
 
-@each_release("0.2.0", "0.3.0", "0.4.0")
+@each_release("0.2.0", "0.3.0", "0.4.0", "0.5.0")
 @pytest.mark.parametrize("old_at", [0, 2])
 def test_cluster_founded_by_both_versions_needs_the_step(
     cluster_of: Callable[..., ClusterProcess], release: str, old_at: int
@@ -212,7 +212,7 @@ def test_member_of_0_2_0_learns_of_a_change_that_ends_the_way_back(cluster_of: C
 
 def test_step_of_a_single_node_is_for_administrators_and_audited(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
-    node.use(RELEASED_0_5)
+    node.use(RELEASED_0_6)
     with node:
         token = Accounts(node.port).add("app", public="rw")
     node.use(sys.executable)

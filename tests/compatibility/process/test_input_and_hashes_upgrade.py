@@ -4,12 +4,13 @@ import json
 import sys
 
 from compatibility.boundaries import METHODS
-from compatibility.process.test_rolling_upgrade import RELEASED_0_5, restart
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_5, SLOW_MARKS, restart
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.cluster_process import ask
 from support.patience import wait_until
 from support.wire import phrases
+
+pytestmark = SLOW_MARKS
 
 LARGE = {"metadata": json.dumps({"methods": METHODS})}
 INSTANCE = {"ip": "10.0.0.1", "port": "1"}

@@ -12,7 +12,8 @@ from support.patience import PATIENCE_S
 
 
 @pytest.mark.upgrade
-@pytest.mark.skipif(not os.path.exists(RELEASED_0_5), reason="needs the last release: make test-upgrade")
+@pytest.mark.slow
+@pytest.mark.skipif(not os.path.exists(RELEASED_0_5), reason="needs the releases: make test-upgrade")
 def test_value_is_not_taken_for_the_whole_content(tmp_path):
     node, template = NodeProcess(tmp_path), "pool: 5 # why\nhost: ${{ host }}\npassword: Xk29fjq81z\n"
     node.use(RELEASED_0_5)

@@ -1,4 +1,4 @@
-"""The operations of 0.5.0 work beside its members, and do not wait for the end of the upgrade."""
+"""The operations of a release work beside its members, and do not wait for the end of the upgrade."""
 
 import sys
 from datetime import UTC, datetime, timedelta
@@ -7,7 +7,7 @@ import pytest
 
 import nacos_core
 from compatibility.process.test_finish_upgrade import ALARMS, start, upgrade, wait_compared
-from compatibility.process.test_rolling_upgrade import RELEASED_0_5, WITHIN_S, gauge, restart
+from compatibility.process.test_rolling_upgrade import RELEASES, WITHIN_S, each_release, gauge, restart
 from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
 from support.patience import wait_until
 from support.reviews import User
@@ -45,16 +45,21 @@ def operate(client):
     gray.promote("b", at=after(1))
 
 
-def test_operations_of_0_5_work_before_the_upgrade_is_finished(cluster_of):
+@each_release("0.5.0")
+def test_released_operations_work_before_the_upgrade_is_finished(cluster_of, release):
     cluster = cluster_of()
-    new, *others = start(cluster, *[RELEASED_0_5] * 3)
+    new, *others = start(cluster, *[RELEASES[release]] * 3)
     restart(new, sys.executable)
     cluster.leader()
     for namespace, node in (("new", new), ("old", others[0])):
         with nacos_core.connect(node.address, namespace=namespace, request_timeout_seconds=WITHIN_S) as client:
             client.namespaces.create(namespace)
             operate(client)
-            if node is new:  # the only exception: the members of 0.5.0 would stop masking the secret
+            if release != "0.5.0":
+                client.config.set("订单.yaml", "x: 1\ny: 1\n")
+                client.keys.set("订单.yaml", "x", 2, at=after(1))
+                client.keys.set("订单.yaml", "y", 2)
+            if node is new and release == "0.5.0":  # the only exception: its members would stop masking the secret
                 with pytest.raises(nacos_core.ServerRefused, match="not finished"):
                     client.values.set("dsn", "plain")
             else:
@@ -64,11 +69,11 @@ def test_operations_of_0_5_work_before_the_upgrade_is_finished(cluster_of):
 
     written = max(gauge(node, "raft_applied_index") for node in cluster.nodes)
     for node in others:
-        # Only members of one release are compared. A snapshot keeps the data as 0.5.0 has applied it.
+        # Only members of one release are compared. A snapshot keeps the data as the release has applied it.
         wait_until(lambda node=node: gauge(node, "raft_applied_index") >= written)
         User(node.port, "").do("POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot", value=node.address)
         wait_until(lambda node=node: gauge(node, "raft_snapshot_index") >= written)
         restart(node, sys.executable)
     wait_compared(cluster.nodes)
-    assert upgrade(new)["oldestRelease"] == "0.5.0"
+    assert upgrade(new)["oldestRelease"] == release
     assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []

@@ -20,11 +20,17 @@ from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2, content_0_3, content_0_4, content_0_5
+from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
-READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read, "0.4.0": content_0_4.read, "0.5.0": content_0_5.read}
+READERS = {
+    "0.2.0": content_0_2.read,
+    "0.3.0": content_0_3.read,
+    "0.4.0": content_0_4.read,
+    "0.5.0": content_0_5.read,
+    "0.6.0": content_0_6.read,
+}
 CACHED_SCRYPT = functools.cache(hashlib.scrypt)
 
 

@@ -4,13 +4,14 @@ import sys
 import time
 
 from compatibility.process.test_finish_upgrade import ALARMS, start
-from compatibility.process.test_rolling_upgrade import RELEASED_0_5, restart
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_5, SLOW_MARKS, restart
 from support.commands import Commands
 from support.keys import change
 from support.patience import wait_until
 from support.reviews import User, id_of
 from support.values import done
+
+pytestmark = SLOW_MARKS
 
 NAMES = {"namespaceId": "public", "groupName": "DEFAULT_GROUP"}
 

@@ -3,12 +3,13 @@
 import sys
 
 from compatibility.process.test_finish_upgrade import ALARMS, start
-from compatibility.process.test_rolling_upgrade import RELEASED_0_5, restart
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_5, SLOW_MARKS, restart
 from features.review.wire.test_planned_changes import at, find_id
 from nacos_core.replication.commands import md5
 from support.commands import Commands
 from support.patience import wait_until
+
+pytestmark = SLOW_MARKS
 
 
 def test_upgraded_member_checks_before_the_upgrade_is_finished(cluster_of):

@@ -4,10 +4,11 @@ import sys
 
 import nacos_core
 from compatibility.process.test_finish_upgrade import ALARMS, UPGRADE, start, wait_compared
-from compatibility.process.test_rolling_upgrade import RELEASED_0_5, gauge, restart
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_5, SLOW_MARKS, gauge, restart
 from support.patience import wait_until
 from support.reviews import User
+
+pytestmark = SLOW_MARKS
 
 ROLLOUT = "/nacos/v3/admin/cs/rollout"
 RAFT = "/nacos/v3/admin/core/ops/raft"

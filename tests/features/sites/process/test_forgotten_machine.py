@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 pytestmark = SLOW_MARKS
 
-REFUSAL = "cluster version 6: upgrade node"
+REFUSAL = "cluster version 7: upgrade node"
 
 
 def write_everywhere(content: str, *nodes: NodeProcess) -> None:
@@ -78,7 +78,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
     launch_until(a, REFUSAL)
     wait_ready(a)
     write_everywhere("a has missed the end of the upgrade", b, a)
-    wait_for_log(a, "before 0.6.0 is no longer possible")
+    wait_for_log(a, "before 0.7.0 is no longer possible")
 
     b.kill()
     a.kill()
@@ -100,7 +100,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
 
 def test_new_cluster_with_sites_refuses_0_4_0(cluster_of: Callable[..., ClusterProcess]) -> None:
     _, (a,), (b,) = two_sites(cluster_of, 1)
-    wait_for_log(a, "before 0.6.0 is no longer possible")
+    wait_for_log(a, "before 0.7.0 is no longer possible")
     b.end()
     shutil.rmtree(b.data)
     b.use(RELEASED_0_4)

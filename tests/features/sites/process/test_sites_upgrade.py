@@ -38,7 +38,7 @@ def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: C
     new.end(within_s=WITHIN_S)
     new.arguments += ["--site", "a"]
     new.start()
-    wait_trouble(new, f"is not in a site yet: the upgrade to 0.6.0 is not finished: upgrade and start {old.address}")
+    wait_trouble(new, f"is not in a site yet: the upgrade to 0.7.0 is not finished: upgrade and start {old.address}")
 
     old.end(within_s=WITHIN_S)
     upgraded = cluster.nodes[0] = cluster.make_node(old.port, "--cluster", cluster.members, "--site", "a")
@@ -77,7 +77,7 @@ def promote(node: NodeProcess, *arguments: str) -> None:
     wait_until(lambda: at(node).run("cluster", "promote", *arguments).code == 0, WITHIN_S, lambda: troubles(node))
 
 
-@each_release("0.4.0")
+@each_release("0.4.0", "0.5.0")
 def test_two_sites_are_upgraded_promoted_and_downgraded(
     cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
