@@ -155,7 +155,8 @@ class GrpcEndpoint:
         self.access = access
         self._handler = handler
         self._refused_code = refused_code
-        self._decode = msgspec.json.Decoder(handler.__annotations__["asked"]).decode
+        # Not strict, because the JSON of protobuf writes large numbers as texts.
+        self._decode = msgspec.json.Decoder(handler.__annotations__["asked"], strict=False).decode
 
     def begin(self, context: "Context", request: "GrpcRequest") -> tuple[GrpcCall, Any]:
         """Return the arguments of the handler."""

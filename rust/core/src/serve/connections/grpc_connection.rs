@@ -185,7 +185,7 @@ impl GrpcConnection {
         } else if payload.kind.ends_with("Response") {
             let Ok(response) = serde_json::from_slice::<Acknowledgement<'_>>(payload.body) else { return };
             let Some(request_id) = response.request_id.as_deref().and_then(|id| id.parse().ok()) else { return };
-            let (connection, succeeded) = (self.client.connection, response.result_code == Some(200));
+            let (connection, succeeded) = (self.client.connection, response.result_code == Some(200.0));
             let is_done = !state.delegates_acknowledgements
                 && state.deliveries.acknowledge(connection, request_id, succeeded, state.now_ms);
             // Python sets the timer for the retry of a refused push.

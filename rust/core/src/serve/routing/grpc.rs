@@ -343,7 +343,8 @@ pub(crate) struct ConnectionSetup<'a> {
 pub(crate) struct Acknowledgement<'a> {
     #[serde(borrow)]
     pub request_id: Option<Text<'a>>,
-    pub result_code: Option<u32>,
+    #[serde(deserialize_with = "super::scalar::number")]
+    pub result_code: Option<f64>,
 }
 
 /// Begin a successful response: `{"resultCode":200,"errorCode":0[,"message":..][,"requestId":..]`. Finish it with
