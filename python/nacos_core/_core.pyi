@@ -975,6 +975,18 @@ class Naming:
 
         With `only_subscribed`, changes of services without a subscriber over gRPC are dropped.
         """
+    def set_list_offset(self, offset_ms: int) -> None:
+        """Set how far the `lastRefTime` of lists is ahead of the wall clock. Steps of that clock do not move it."""
+    def count_subscriptions(self) -> int:
+        """Return the number of subscriptions over gRPC."""
+    def repeat_lists(self) -> None:
+        """Report all services with subscribers over gRPC as changed."""
+    def limit_lists(self, large_bytes: int, message_bytes_max: int) -> None:
+        """Set the size from which `large_lists` has a list, and that of the longest gRPC message with a list."""
+    def measure_lists(self, position: int) -> int | None:
+        """Measure some of the changed lists. Begin at 0; return the next position, or None at the end."""
+    def large_lists(self) -> list[tuple[tuple[str, str, str], int, bool]]:
+        """Return the services with large lists, each with its measured bytes and whether they fit a message."""
     def set_pushes_lists(self, pushes_lists: bool) -> None:
         """Set whether new subscribers get a first push."""
     @property

@@ -54,6 +54,11 @@ class LogTime:
     def __init__(self) -> None:
         self.shift_ms = 0
         self.leaps: list[Leap] = []
+        self._observers: list[Callable[[], None]] = []
+
+    def when_shifted(self, observer: Callable[[], None]) -> None:
+        """Call ``observer`` after each correction that this member applies."""
+        self._observers.append(observer)
 
     def date(self, stamp_ms: int) -> int:
         """Return the time of a command with this stamp. An invalid stamp stays invalid."""
@@ -67,6 +72,8 @@ class LogTime:
             for part in parts:
                 if isinstance(part, Timed):
                     part.shift_time(by_ms, now_ms + by_ms)
+            for observer in self._observers:
+                observer()
 
     def save(self) -> SavedTime:
         """See ``snapshot.Stored``."""
@@ -92,8 +99,6 @@ class LogClock:
         """Returns the stamp of the last applied entry."""
         self.other_offsets_ms: list[int] = []
         """The wall clocks of the other members, minus the uptime of this one."""
-        self.others_lead_ms = 0
-        """How far the wall clock of another member is or was ahead, until this one has reached its last reading."""
         self.earlier_offset_ms: int | None = None
         """The time of the log minus the uptime before this start, if the machine has not booted since."""
         self.leaps: list[Leap] = []

@@ -216,9 +216,24 @@ class TroubledService(msgspec.Struct, rename="camel"):
     changed_at = OptionalTime("time")
 
 
+class LargeList(msgspec.Struct, rename="camel"):
+    """A service whose instance list is near or above the size that gRPC clients accept."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+    text: str
+    """The problem and its remedy."""
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    service = Alias[str]("service_name")
+
+
 class Attention(msgspec.Struct, rename="camel"):
     """The services that need attention: the worst first, then the newest."""
 
     services: list[TroubledService]
     total_count: int
     missing_members: list[str]
+    large_lists: list[LargeList] = []

@@ -399,6 +399,13 @@ class Settings:
         "characters in the metadata of a registration",
         more="Dubbo lists all methods of an interface there. Give all members the same value",
     )
+    list_max_bytes: int = _SERVICES.option(
+        10 * 1024 * 1024,
+        number(64 * 1024, 32 * 1024 * 1024),
+        "BYTES",
+        "largest instance list that gRPC clients get",
+        more="Raise it only if all clients accept more ([limits.md](limits.md#large-instance-lists))",
+    )
     health_check_networks: str = _SERVICES.option(
         "",
         parsers.parse_network_list,

@@ -156,6 +156,16 @@ KINDS: Final = {
             "Give its program a new token, and remove the old one. `nacos_core_token_days_left` names it.",
         ),
     },
+    "Services": {
+        "list_large": Kind(
+            "The instance list of a service has over 80 % of the size that gRPC clients accept.",
+            "Shorten the metadata of its instances, or split it ([details](limits.md#large-instance-lists)).",
+        ),
+        "list_too_large": Kind(
+            "The instance list of a service is too large for gRPC clients, so they keep an old list or have none.",
+            "Shorten the metadata of its instances, or split it. `nacos-core status` names the service.",
+        ),
+    },
     "Clocks": {
         "clock_differs": Kind(
             "The clock of a member differs from the time of the cluster by more than 3 s.",

@@ -32,6 +32,34 @@ impl Naming {
         self.lock().set_pushes_lists(pushes_lists);
     }
 
+    fn set_list_offset(&self, offset_ms: i64) {
+        self.lock().registry_mut().set_list_offset(offset_ms);
+    }
+
+    fn count_subscriptions(&self) -> usize {
+        self.lock().registry().counts().subscribers
+    }
+
+    fn repeat_lists(&self) {
+        self.lock().registry_mut().repeat_lists();
+    }
+
+    fn limit_lists(&self, large_bytes: usize, message_bytes_max: usize) {
+        self.lock().registry_mut().limit_lists(large_bytes, message_bytes_max);
+    }
+
+    fn measure_lists(&self, position: u32) -> Option<u32> {
+        self.lock().take_from_registry(Registry::has_unmeasured_lists, |registry| registry.measure_lists(position))
+    }
+
+    fn large_lists(&self) -> Vec<(Key, usize, bool)> {
+        let hub = self.lock();
+        let lists = hub.registry().large_lists().map(|(key, bytes, fits)| {
+            ((key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned()), bytes, fits)
+        });
+        lists.collect()
+    }
+
     fn open_publisher(&self) -> u64 {
         self.lock().open_local()
     }

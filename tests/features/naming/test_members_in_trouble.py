@@ -7,6 +7,7 @@ import trio
 
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
+from nacos_core.features.clocks.tasks import Timekeeper
 from support.distro_nodes import NAMES
 from support.rollout_fleet import story
 
@@ -59,19 +60,25 @@ async def test_member_that_is_long_down_blocks_no_drain_and_no_rollout(fleet):
 
 
 @story
-async def test_drain_waits_for_a_list_that_no_client_would_discard(fleet):
+async def test_fast_clock_of_a_member_delays_no_drain(fleet):
     await provide(fleet, ["10.1.0.0", "10.1.0.1"], on=NAMES[:2])
     fleet.nodes.machines[NAMES[2]].wall_offset_ms = 8000
     await trio.sleep(3)
     brought_ms, times = fleet.nodes[NAMES[2]].naming.list("orders").last_ref_time, []
     fleet.nursery.start_soon(subscribe, fleet, NAMES[0], times)
     await trio.sleep(1)
-    assert (
-        "clock is ahead"
-        in (await fleet.ask("POST", "ns/instance/drain", **ADDRESS, timeoutSeconds=1))["data"]["detail"]
-    )
-    await fleet.do("POST", "ns/instance/drain", **ADDRESS)
+    await fleet.do("POST", "ns/instance/drain", **ADDRESS, timeoutSeconds=1)
     assert times[-1] > brought_ms
+
+
+@story
+async def test_list_is_pushed_again_when_another_member_has_a_later_time(fleet):
+    await provide(fleet, ["10.1.0.0"])
+    fleet.nursery.start_soon(subscribe, fleet, NAMES[0], times := [])
+    await trio.sleep(5)
+    brought_ms = fleet.nodes[NAMES[2]]._context.own(Timekeeper)._date_lists(times[0] + 60_000)
+    await trio.sleep(20)
+    assert [each > brought_ms for each in times] == [False, True]
 
 
 @story

@@ -12,13 +12,16 @@ from nacos_core.server.metrics import Family, single
 
 def _open(host: Host) -> None:
     """Compare at once: a member that is still catching up may already lead."""
-    host.keep_running("clocks", host.keep(Timekeeper(host)).run)
+    timekeeper = host.keep(Timekeeper(host))
+    host.resources.callback(timekeeper.close)
+    host.keep_running("clocks", timekeeper.run)
 
 
 async def _start(host: Host) -> None:
     """Correct the time of a folder that was written with a wrong clock, before clients come."""
     timekeeper = host.context.own(Timekeeper)
     await timekeeper.correct()
+    timekeeper.start_lists()
     host.context.standing.sources.append(timekeeper.troubles)
 
 
@@ -27,4 +30,10 @@ def _measure(context: Context) -> Iterator[Family]:
     yield single("clock_offset_seconds", "gauge", text, context.own(Timekeeper).lead_ms / 1000)
 
 
-FEATURE: Final = Feature(commands=[ShiftTime], open=_open, start=_start, metrics=_measure)
+FEATURE: Final = Feature(
+    commands=[ShiftTime],
+    open=_open,
+    start=_start,
+    abandon=lambda context: context.own(Timekeeper).abandon(),
+    metrics=_measure,
+)

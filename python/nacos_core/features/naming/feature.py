@@ -37,6 +37,7 @@ from nacos_core.features.naming.tasks.drain_member import DRAIN
 from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
+from nacos_core.features.naming.tasks.list_sizes import ListSizes
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VersionState
@@ -59,6 +60,7 @@ def _set_admission(context: Context) -> None:
 def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
     host.resources.callback(host.keep(HistoryKeeper(host)).close)
+    host.keep(ListSizes(context))
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
@@ -83,6 +85,7 @@ def _open(host: Host) -> None:
 async def _start(host: Host) -> None:
     context = host.context
     _set_admission(context)  # a new member knows its cluster only now
+    context.standing.sources.append(context.own(ListSizes).list_troubles)
     beats = partial(
         run_heartbeats,
         hub=host.hub,
@@ -90,6 +93,7 @@ async def _start(host: Host) -> None:
         wall_clock=context.wall_clock,
         process_events=host.process_events,
         empty_service_ms=host.settings.empty_service_ms,
+        measure_lists=context.own(ListSizes).measure,
     )
     host.keep_running("beats", beats)
     host.keep_running("history of instances", context.own(HistoryKeeper).gather)

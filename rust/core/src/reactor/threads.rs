@@ -391,6 +391,8 @@ impl Hubs {
 
     /// Note that the wall clock was set forward by `by_ms`, or back if negative.
     pub fn clock_stepped(&self, by_ms: i64) {
+        // A thread ends its round with the old time. In this order, it never dates a list ahead, which would last.
+        self.lock().registry_mut().keep_list_time(by_ms.max(0));
         for (number, mut hub) in self.each().enumerate() {
             if number == 0 {
                 hub.clock_stepped(by_ms);
@@ -399,6 +401,7 @@ impl Hubs {
                 hub.step_timeouts(by_ms);
             }
         }
+        self.lock().registry_mut().keep_list_time(by_ms.min(0));
     }
 
     fn now_ms(&self) -> u64 {

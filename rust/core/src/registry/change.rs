@@ -143,14 +143,14 @@ impl Registry {
         match change {
             MetadataChange::CreateService(fields) => self.create_service(key, fields, now_ms),
             MetadataChange::UpdateService(fields) => {
-                self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+                self.update_service_metadata(key, |service_metadata, revision| {
                     set_fields(service_metadata, fields, revision)
                 });
                 Ok(())
             }
-            MetadataChange::DeleteService => self.delete_service(key, now_ms),
+            MetadataChange::DeleteService => self.delete_service(key),
             MetadataChange::UpdateCluster { cluster_name, cluster } => {
-                self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+                self.update_service_metadata(key, |service_metadata, revision| {
                     // `ephemeral` is used only for created services, and this one is not created.
                     let record = service_metadata.service.get_or_insert_with(|| ServiceRecord::new(false));
                     record.clusters.insert(cluster_name, cluster);
@@ -159,7 +159,7 @@ impl Registry {
                 Ok(())
             }
             MetadataChange::UpdateInstance { instance, enabled, weight, metadata, unset } => {
-                self.overlay(key, &[instance], now_ms, |overlay| {
+                self.overlay(key, &[instance], |overlay| {
                     overlay.enabled = enabled.or(overlay.enabled);
                     weight.into_iter().for_each(|weight| overlay.set_weight(weight));
                     metadata.iter().for_each(|pairs| overlay.metadata.clone_from(pairs));
@@ -167,9 +167,9 @@ impl Registry {
                 })
             }
             MetadataChange::MergeMetadata { instances, metadata } => {
-                self.overlay(key, &instances, now_ms, |overlay| overlay.metadata.extend(metadata.clone()))
+                self.overlay(key, &instances, |overlay| overlay.metadata.extend(metadata.clone()))
             }
-            MetadataChange::StripMetadata { instances, keys } => self.overlay(key, &instances, now_ms, |overlay| {
+            MetadataChange::StripMetadata { instances, keys } => self.overlay(key, &instances, |overlay| {
                 overlay.metadata.retain(|name, _| !keys.contains(name));
             }),
             MetadataChange::SetHealth { instance, healthy, .. } => {
@@ -180,7 +180,7 @@ impl Registry {
                 Ok(())
             }
             MetadataChange::Expire(expiry) => {
-                self.drop_expired(key, &expiry, now_ms);
+                self.drop_expired(key, &expiry);
                 Ok(())
             }
         }
@@ -198,7 +198,7 @@ impl Registry {
             return Err(MetadataChangeError::Exists(grouped_name(key)));
         }
         let ephemeral = fields.ephemeral;
-        self.update_service_metadata(key, now_ms, |service_metadata, revision| {
+        self.update_service_metadata(key, |service_metadata, revision| {
             // Metadata from before the creation does not belong to the new service.
             service_metadata.service = None;
             set_fields(service_metadata, fields, revision);
@@ -210,12 +210,12 @@ impl Registry {
         Ok(())
     }
 
-    fn delete_service(&mut self, key: KeyParts<'_>, now_ms: u64) -> Result<(), MetadataChangeError> {
+    fn delete_service(&mut self, key: KeyParts<'_>) -> Result<(), MetadataChangeError> {
         let Some(service) = self.services.find(key) else { return Ok(()) };
         if self.services.get(service).persistent_count > 0 {
             return Err(MetadataChangeError::NotEmpty(grouped_name(key)));
         }
-        self.update_service_metadata(key, now_ms, |service_metadata, _| *service_metadata = ServiceMetadata::default());
+        self.update_service_metadata(key, |service_metadata, _| *service_metadata = ServiceMetadata::default());
         if let Some(service) = self.services.find(key).filter(|service| !self.publications.subject_has_links(*service))
         {
             self.services.remove_from_groups(&[service]);
@@ -228,7 +228,6 @@ impl Registry {
         &mut self,
         key: KeyParts<'_>,
         instances: &[InstanceName],
-        now_ms: u64,
         update: impl Fn(&mut Overlay),
     ) -> Result<(), MetadataChangeError> {
         let service = self.services.find(key).map(|service| self.services.get(service));
@@ -258,7 +257,7 @@ impl Registry {
             updated_overlays.insert(id, overlay);
         }
         switched.into_iter().for_each(|(place, kind)| self.note_change(key, place, kind));
-        self.update_service_metadata(key, now_ms, |service_metadata, _| {
+        self.update_service_metadata(key, |service_metadata, _| {
             service_metadata.overlays.extend(updated_overlays);
             service_metadata.overlays.retain(|_, overlay| !overlay.is_empty());
         });
@@ -267,10 +266,10 @@ impl Registry {
 
     /// Remove expired metadata that did not change since the scan. Persistent instances that are registered again keep
     /// their metadata; they are the same on every node.
-    fn drop_expired(&mut self, key: KeyParts<'_>, expiry: &Expiry, now_ms: u64) {
+    fn drop_expired(&mut self, key: KeyParts<'_>, expiry: &Expiry) {
         let Some(service) = self.services.find(key) else { return };
         let kept = self.persistent_ids(service);
-        self.update_service_metadata(key, now_ms, |service_metadata, _| {
+        self.update_service_metadata(key, |service_metadata, _| {
             let is_expired = |record: &mut ServiceRecord| !record.created && Some(record.revision) == expiry.service;
             if kept.is_empty() {
                 service_metadata.service.take_if(is_expired);
@@ -290,21 +289,16 @@ impl Registry {
     }
 
     /// Change the metadata of a service and update the digest of its instance list.
-    fn update_service_metadata(
-        &mut self,
-        key: KeyParts<'_>,
-        now_ms: u64,
-        change: impl FnOnce(&mut ServiceMetadata, u64),
-    ) {
+    fn update_service_metadata(&mut self, key: KeyParts<'_>, change: impl FnOnce(&mut ServiceMetadata, u64)) {
         let service = self.find_or_create_service(key);
         self.remember_presence(service);
         let mut service_metadata = self.services.get_mut(service).service_metadata.take().unwrap_or_default();
         change(&mut service_metadata, self.metadata_revision);
-        self.replace_service_metadata(service, *service_metadata, now_ms);
+        self.replace_service_metadata(service, *service_metadata);
     }
 
     /// Replace the metadata of a service.
-    pub(super) fn replace_service_metadata(&mut self, service: u32, service_metadata: ServiceMetadata, now_ms: u64) {
+    pub(super) fn replace_service_metadata(&mut self, service: u32, service_metadata: ServiceMetadata) {
         self.remember_presence(service);
         let key = self.services.get(service).key.clone();
         if service_metadata.is_empty() {
@@ -314,7 +308,7 @@ impl Registry {
             self.services.get_mut(service).service_metadata = Some(Box::new(service_metadata));
             self.services_with_metadata.insert(key, service);
         }
-        self.renew_list_digest(service, now_ms);
+        self.renew_list_digest(service);
         // The metadata may contain new heartbeat timeouts.
         for link in self.publications.of_subject(service).collect::<Vec<_>>() {
             self.reschedule_beat(link);
@@ -323,12 +317,12 @@ impl Registry {
     }
 
     /// Compute the digest of a service's instance list from scratch. If it differs, the list counts as changed.
-    pub(super) fn renew_list_digest(&mut self, service: u32, now_ms: u64) {
+    pub(super) fn renew_list_digest(&mut self, service: u32) {
         let links: Vec<_> = self.publications.of_subject(service).collect();
         let of_instances: Digest = links.into_iter().map(|link| self.shown_digest(link)).sum();
         let entry = self.services.get(service);
         let of_metadata = entry.service_metadata.as_ref().map(|of| of.digest(&self.digester)).unwrap_or_default();
-        self.services.replace_digest(service, entry.digest, of_metadata + of_instances, now_ms);
+        self.services.replace_digest(service, entry.digest, of_metadata + of_instances);
     }
 }
 

@@ -24,6 +24,7 @@ pub mod history;
 pub mod json;
 mod key;
 pub(crate) mod links;
+mod list_sizes;
 mod metadata;
 mod missed_beats;
 mod model;
@@ -182,6 +183,25 @@ impl Registry {
         self.services.clock_stepped(by_ms);
         if let Some(distro) = &mut self.distro {
             distro.clock_stepped(by_ms);
+        }
+    }
+
+    /// Set how far the `lastRefTime` of lists is ahead of the wall clock. Members agree on that time, whatever their
+    /// clocks show.
+    pub fn set_list_offset(&mut self, offset_ms: i64) {
+        self.services.list_offset_ms = offset_ms;
+    }
+
+    /// Keep the time of lists where it is after the wall clock was set forward by `by_ms`, or back if negative.
+    pub fn keep_list_time(&mut self, by_ms: i64) {
+        self.services.list_offset_ms -= by_ms;
+    }
+
+    /// Report all services with subscribers as changed, so that their lists are pushed again.
+    pub fn repeat_lists(&mut self) {
+        let all = self.services.iter().map(|(id, _)| id);
+        for service in all.filter(|id| self.subscribers.has_any(*id)).collect::<Vec<_>>() {
+            self.services.report_changed(service);
         }
     }
 

@@ -205,11 +205,11 @@ impl Registry {
     /// the list must be rendered.
     fn cached_list(&self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64) -> Option<(&[u8], u64, bool)> {
         let Some(id) = self.services.find(key) else {
-            return Some((b"[]", self.services.next_last_ref_time_unknown(now_ms), false));
+            return Some((b"[]", self.services.next_last_ref_time_unknown(self.services.list_time(now_ms)), false));
         };
         let service = self.services.get(id);
         let (hosts, is_protected) = service.views.find(view)?;
-        Some((hosts, service.next_last_ref_time(now_ms), is_protected))
+        Some((hosts, service.next_last_ref_time(self.services.list_time(now_ms)), is_protected))
     }
 
     /// Append the `hosts` array of a service. Return the `lastRefTime` of the response and whether the list is protected.
@@ -228,7 +228,7 @@ impl Registry {
         if rendering == Rendering::Cached {
             self.services.keep_view(id, view, &out[start..], is_protected);
         }
-        (self.services.get(id).next_last_ref_time(now_ms), is_protected)
+        (self.services.get(id).next_last_ref_time(self.services.list_time(now_ms)), is_protected)
     }
 
     /// Return the instances that clients receive, and whether protection sets them all to healthy.

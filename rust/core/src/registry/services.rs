@@ -4,6 +4,7 @@ use super::digest::Digest;
 use super::fuzzy::FuzzyPattern;
 use super::key::{KeyParts, NameHash, ResourceKey};
 use super::links::{id, is_sparse};
+use super::list_sizes::ListSizes;
 use super::render::{View, Views};
 use super::service_metadata::ServiceMetadata;
 use crate::limits::VIEWS_BYTES_MAX;
@@ -40,6 +41,7 @@ pub(super) struct Service {
     pub(super) withdrawn_ms: u64,
     /// Wall time of its explicit creation; 0 if that is older than the snapshot from which this node started.
     pub(super) created_ms: u64,
+    /// The least `lastRefTime` of the present list.
     changed_ms: u64,
     last_sent_ms: AtomicU64,
     /// When a client last read the list without a subscription.
@@ -99,6 +101,9 @@ pub(super) struct Services {
     rendered_bytes: usize,
     /// The highest `lastRefTime` that was sent for a service that did not exist.
     unknown_last_sent_ms: AtomicU64,
+    /// The time of lists minus the wall clock.
+    pub(super) list_offset_ms: i64,
+    pub(super) sizes: ListSizes,
 }
 
 impl Services {
@@ -113,6 +118,8 @@ impl Services {
             published_count: 0,
             rendered_bytes: 0,
             unknown_last_sent_ms: AtomicU64::new(0),
+            list_offset_ms: 0,
+            sizes: ListSizes::new(),
         }
     }
 
@@ -149,6 +156,7 @@ impl Services {
     pub(super) fn remove(&mut self, service: u32) {
         let mut removed = self.services.remove(service as usize);
         self.order.remove(&removed.key);
+        self.sizes.forget(service);
         self.rendered_bytes -= removed.views.clear();
         self.unknown_last_sent_ms.fetch_max(removed.last_sent_ms.into_inner(), Ordering::Relaxed);
         if let Ok(entry) = self.index.find_entry(self.hash.of(removed.key.parts()), |id| *id == service) {
@@ -162,6 +170,11 @@ impl Services {
 
     pub(super) fn get_mut(&mut self, service: u32) -> &mut Service {
         &mut self.services[service as usize]
+    }
+
+    /// Return the time of lists at this time of the wall clock.
+    pub(super) fn list_time(&self, now_ms: u64) -> u64 {
+        now_ms.saturating_add_signed(self.list_offset_ms)
     }
 
     /// Return the `lastRefTime` for a response about a service that does not exist.
@@ -257,7 +270,7 @@ impl Services {
     }
 
     /// Replace the share of a publication in the digest of the service's instance list.
-    pub(super) fn replace_digest(&mut self, service: u32, before: Digest, after: Digest, now_ms: u64) {
+    pub(super) fn replace_digest(&mut self, service: u32, before: Digest, after: Digest) {
         if before == after {
             return;
         }
@@ -268,7 +281,16 @@ impl Services {
         }
         changed.digest = changed.digest - before + after;
         self.rendered_bytes -= changed.views.clear();
-        changed.changed_ms = now_ms.max(*changed.last_sent_ms.get_mut() + 1);
+        changed.changed_ms = *changed.last_sent_ms.get_mut() + 1;
+        self.sizes.unmeasured.insert(service);
+    }
+
+    /// Let `take_changed` return a service, even if its list is the same.
+    pub(super) fn report_changed(&mut self, service: u32) {
+        let entry = &mut self.services[service as usize];
+        if entry.pending.replace(Pending { digest_before: entry.digest, was_sent: AtomicBool::new(true) }).is_none() {
+            self.changed.push(service);
+        }
     }
 
     /// Return whether `take_changed` has work to do.
@@ -397,7 +419,7 @@ mod tests {
             services.keep_view(service, &View::default(), b"[]", false);
         }
         let digest = Digester::new(&[7; 16]).service(("", "", ""));
-        services.replace_digest(0, Digest::default(), digest, 1);
+        services.replace_digest(0, Digest::default(), digest);
         assert_eq!(services.rendered_bytes, 2);
         services.remove(1);
         assert_eq!(services.rendered_bytes, 0);

@@ -86,7 +86,7 @@ impl Registry {
     /// This needs no time: a changed list is always newer than the last one that a client got.
     fn renew_list_digests(&mut self) {
         for service in self.services.iter().map(|(id, _)| id).collect::<Vec<_>>() {
-            self.renew_list_digest(service, 0);
+            self.renew_list_digest(service);
         }
     }
 

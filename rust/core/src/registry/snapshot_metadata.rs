@@ -66,7 +66,7 @@ impl Registry {
     }
 
     /// Replace all metadata with that of a snapshot.
-    pub fn restore_metadata(&mut self, snapshot: DecodedMetadata, now_ms: u64) {
+    pub fn restore_metadata(&mut self, snapshot: DecodedMetadata) {
         let mut obsolete = std::mem::take(&mut self.services_with_metadata);
         for ReadService { key: (namespace, group, name), service_metadata } in snapshot.services {
             let key = (namespace.as_str(), group.as_str(), name.as_str());
@@ -76,10 +76,10 @@ impl Registry {
             if let Some(ephemeral) = record.map(|record| record.ephemeral) {
                 self.services.add_to_group(service, ephemeral);
             }
-            self.replace_service_metadata(service, service_metadata, now_ms);
+            self.replace_service_metadata(service, service_metadata);
         }
         for service in obsolete.into_values() {
-            self.replace_service_metadata(service, ServiceMetadata::default(), now_ms);
+            self.replace_service_metadata(service, ServiceMetadata::default());
         }
         self.metadata_revision = snapshot.revision;
     }

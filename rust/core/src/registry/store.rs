@@ -215,12 +215,7 @@ impl Registry {
             others = self.add_record(link, is_altered || before.was_hidden, cause, now_ms);
         }
         let shown_digest = self.shown_digest(link);
-        self.services.replace_digest(
-            service,
-            before.shown_digest + others.removed,
-            shown_digest + others.added,
-            now_ms,
-        );
+        self.services.replace_digest(service, before.shown_digest + others.removed, shown_digest + others.added);
     }
 
     /// Remove a publication and return its publisher, which may have no other publication. Other nodes are notified.
@@ -251,7 +246,7 @@ impl Registry {
         self.load -= removed.value.entries.load();
         self.publishers.get_mut(removed.owner).load -= removed.value.entries.load() as u32;
         let others = if self.distro.is_some() { self.forget_record(link) } else { DigestChange::default() };
-        self.services.replace_digest(removed.subject, before.shown_digest + others.removed, others.added, now_ms);
+        self.services.replace_digest(removed.subject, before.shown_digest + others.removed, others.added);
         let is_persistent = !self.publishers.get(removed.owner).publisher.is_ephemeral();
         let service = self.services.get_mut(removed.subject);
         service.withdrawn_ms = now_ms;

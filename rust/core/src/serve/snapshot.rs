@@ -128,7 +128,7 @@ impl Hub {
         self.state.now_ms = now_ms;
         let restored = self.state.stores.write().registry.restore_persistent(&snapshot.instances, now_ms);
         restored.map_err(|error| SnapshotError::Instances(error.to_string()))?;
-        self.state.stores.write().registry.restore_metadata(snapshot.metadata, now_ms);
+        self.state.stores.write().registry.restore_metadata(snapshot.metadata);
         Ok(self.state.stores.write().configs.replace(snapshot.configs))
     }
 }

@@ -8,7 +8,8 @@ from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import grouped, may_read_services
 from nacos_core.features.naming.conditions import DismissService
 from nacos_core.features.naming.tasks.conditions import Assessment, assess_services
-from nacos_core.results.naming import Attention, TroubledService
+from nacos_core.features.naming.tasks.list_sizes import ListSizes, describe_list
+from nacos_core.results.naming import Attention, LargeList, TroubledService
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, endpoint
 from nacos_core.server.parameters import Parameters, text
@@ -25,9 +26,15 @@ class FindTroubled(Parameters):
 @endpoint(routes("attention"), access="identity", response=Attention)
 async def list_troubled_services(call: Call, asked: FindTroubled) -> Attention:
     """Return the services of all namespaces that are down, degraded or flapping, as far as the user may read them."""
-    now = await assess_services(call.context, lambda key: asked.name in ("", key[2]) and may_read_services(call, *key))
-    keys = now.list_troubled()
-    return Attention([_describe(call, now, key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), now.missing_members)
+
+    def is_wanted(key: Key) -> bool:
+        return asked.name in ("", key[2]) and may_read_services(call, *key)
+
+    now = await assess_services(call.context, is_wanted)
+    keys, sizes = now.list_troubled(), call.context.own(ListSizes)
+    services = [_describe(call, now, key) for key in keys[:SHOWN_COUNT_MAX]]
+    large = [LargeList(*key, describe_list(key, fits=fits).text) for key, fits in sizes.fits.items() if is_wanted(key)]
+    return Attention(services, len(keys), now.missing_members, large[:SHOWN_COUNT_MAX])
 
 
 @endpoint(DELETE(*_PATHS), access="permission", response=str, statuses=(404,))

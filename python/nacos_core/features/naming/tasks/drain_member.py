@@ -62,7 +62,7 @@ class Answer(msgspec.Struct):
     acknowledged_by_udp: list[tuple[str, int]] = []
     """These clients poll any member, so several count them."""
     lead_ms: int = 0
-    """See ``LogClock.others_lead_ms``."""
+    """How far the clock of another member is ahead. Only members before 0.7.0, whose lists have their time, set it."""
     files: list[FollowedFile] = []
 
 
@@ -92,8 +92,6 @@ class _Survey:
         self._round: int | None = None
         """The round whose list was pushed. None: there is no such list yet."""
         self._pushed_at = 0.0
-        self._pushed_ms = 0
-        """The least ``lastRefTime`` of that list."""
         self._request_id = 0
         reads = msgspec.json.decode(context.hub.history.neighbours(service, 0), type=_Reads)
         self._has_polls = context.wall_clock() - reads.last_read_time < _POLL_MS
@@ -110,15 +108,18 @@ class _Survey:
             self._round = None
         if self._round is None and not answer.is_listed and not answer.has_changed:
             self._request_id, self._pushed_at = hub.connections.watch_receipts(self._service), self.asked_at
-            self._pushed_ms = self._context.wall_clock()
             if pushes.push_again(self._service):
                 self._round = round
-        answer.is_pushed, answer.lead_ms = self._round is not None, self._context.log_clock.others_lead_ms
+        answer.is_pushed = self._round is not None
         filters = self._follow_connections(answer) | self._follow_datagrams(answer)
         answer.waiting_count, answer.waiting = len(answer.waiting), answer.waiting[:NAMED_COUNT_MAX]
         answer.left, answer.arrived = self._left, list(self._arrived.values())
         if answer.waiting_count and not pushes.is_enabled:
             answer.obstacle = "sends no lists, because the switch pushEnabled is off"
+        elif answer.waiting_count and any(
+            key == self._service and not fits for key, _, fits in hub.naming.large_lists()
+        ):
+            answer.obstacle = "cannot send the list, because it is larger than gRPC clients accept"
         if not answer.is_listed:
             self._inspect_lists(answer, filters)
 
@@ -136,8 +137,6 @@ class _Survey:
         hub, filters, waiting = self._context.hub, set(), {}
         subscriptions = [row for row in hub.naming.subscriptions(self._service) if self._concerns(row[-1])]
         acknowledged = set(hub.connections.receipts_after(self._service, self._request_id) if answer.is_pushed else ())
-        if answer.lead_ms:
-            acknowledged -= self._find_discarding(answer, {row[0]: row[1] for row in subscriptions})
         services = dict(hub.history.registering_subscribers(self._service))
         for connection, client_id, ip, port, agent, application, clusters in subscriptions:
             filters.add(clusters)
@@ -155,20 +154,6 @@ class _Survey:
         answer.acknowledged_count += len(subscriptions) - len(waiting)
         answer.waiting += (subscriber for _, subscriber in waiting.values())
         return filters
-
-    def _find_discarding(self, answer: Answer, client_ids: dict[int, str]) -> set[int]:
-        """Return the subscribers that may have brought a later ``lastRefTime`` from a member whose clock is ahead.
-
-        They acknowledge the list, but keep their own. It is pushed again once its time is late enough for all.
-        """
-        # An id begins with the time at which its client has connected.
-        known_ms = {each: int(id.partition("_")[0]) + answer.lead_ms for each, id in client_ids.items()}
-        discarding = {each for each, time_ms in known_ms.items() if time_ms >= self._pushed_ms}
-        if discarding:
-            answer.obstacle = "has new subscribers that may discard its list, because another member's clock is ahead"
-            if max(known_ms.values()) < self._context.wall_clock():
-                self._round = None
-        return discarding
 
     def _follow_datagrams(self, answer: Answer) -> set[str]:
         """Count the subscribers over UDP. Return their cluster filters."""

@@ -1,7 +1,7 @@
-"""Periodic scan for missed client beats, redirected clients, idle connections and empty services."""
+"""Periodic scan for missed client beats, redirected clients, idle connections, empty services and large lists."""
 
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -29,6 +29,7 @@ async def run_heartbeats(
     wall_clock: "WallClock",
     process_events: Callable[[], None],
     empty_service_ms: int = limits.EMPTY_SERVICE_UNCHANGED_MS,
+    measure_lists: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
 ) -> None:
     """Run until cancelled. A service without instances is deleted after ``empty_service_ms``."""
     clean_seconds = min(EMPTY_SERVICE_SCAN_SECONDS, empty_service_ms / 1000)
@@ -59,3 +60,4 @@ async def run_heartbeats(
             hub.naming.clean_empty_services(wall_clock(), empty_service_ms)
             pushes.expire_subscriptions()
         process_events()
+        await measure_lists()

@@ -295,7 +295,7 @@ fn metadata_snapshot_restores_exact_numbers() {
     let bytes = encoded(&from);
     let mut to = registry();
     change(&mut to, KEY, service("service.create", false, 0.5)).unwrap();
-    to.restore_metadata(DecodedMetadata::decode(&bytes).unwrap(), NOW_MS);
+    to.restore_metadata(DecodedMetadata::decode(&bytes).unwrap());
     assert_eq!(encoded(&to), bytes);
     assert_eq!(to.service_is_ephemeral(("public", "g", "b")), Some(false));
     assert_eq!(to.list_services("public", "g", 1, 10), (1, vec!["b"]));

@@ -383,7 +383,7 @@ fn apply(registry: &mut Registry, model: &mut Model, step: Step) -> Result<(), T
         Step::Restore => {
             let mut bytes = Vec::new();
             registry.encode_metadata(&mut bytes);
-            registry.restore_metadata(DecodedMetadata::decode(&bytes).unwrap(), now_ms);
+            registry.restore_metadata(DecodedMetadata::decode(&bytes).unwrap());
             let mut again = Vec::new();
             registry.encode_metadata(&mut again);
             prop_assert_eq!(bytes, again);

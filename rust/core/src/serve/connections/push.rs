@@ -20,9 +20,9 @@ const EXTRA_PUSHES_COUNT_MAX: usize = 24;
 /// A service or config, the cluster filter or tenant of its receivers, and whether they take compression.
 type Form = (Kind, ResourceKey, Box<str>, bool);
 
-/// The messages of one announcement. All hubs use the same ones.
+/// The messages of one announcement. All hubs use the same ones. `None`: the list is too large for clients.
 #[derive(Debug, Default)]
-pub struct Messages(HashMap<Form, Arc<Message>, RandomState>);
+pub struct Messages(HashMap<Form, Option<Arc<Message>>, RandomState>);
 
 /// The pushes of one announcement.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -211,13 +211,13 @@ impl Hub {
             hashbrown::hash_map::Entry::Occupied(known) => known.into_mut(),
             hashbrown::hash_map::Entry::Vacant(new) => {
                 let message = self.encode(receiver.kind, receiver.key.parts(), &new.key().2, is_compressed);
-                new.insert(Arc::new(message))
+                new.insert(message.map(Arc::new))
             }
         };
-        Some(Arc::clone(message))
+        message.clone()
     }
 
-    fn encode(&mut self, kind: Kind, key: KeyParts<'_>, variant: &str, may_compress: bool) -> Message {
+    fn encode(&mut self, kind: Kind, key: KeyParts<'_>, variant: &str, may_compress: bool) -> Option<Message> {
         let request_id = self.totals.next_request_id();
         let mut body = std::mem::take(&mut self.state.body);
         open(&mut body, request_id);
@@ -230,6 +230,9 @@ impl Hub {
                     stores.write_quietly().registry.write_pushed_service_info(key, &view, now_ms, &mut body);
                 }
                 close(&mut body, "naming");
+                if !stores.registry.fits_message(body.len()) {
+                    return None;
+                }
                 "NotifySubscriberRequest"
             }
             Kind::Config | Kind::Value => {
@@ -254,7 +257,7 @@ impl Hub {
         } else {
             plain
         };
-        Message { request_id, encoded }
+        Some(Message { request_id, encoded })
     }
 }
 

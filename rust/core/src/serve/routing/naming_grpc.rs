@@ -9,6 +9,7 @@ use super::grpc::{
 };
 use super::input::{IdStyle, InputError, InstanceInput, ServiceName, check_clusters};
 use super::responses::json_string;
+use super::scalar;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
@@ -21,6 +22,7 @@ use crate::serve::{Budget, Refusal, State};
 const REGISTER: &str = "registerInstance";
 const DEREGISTER: &str = "deregisterInstance";
 const BATCH_REGISTER: &str = "batchRegisterInstance";
+const LIST_TOO_LARGE: u32 = 413;
 
 /// Fields of all naming requests. Each request type uses only some of them.
 #[derive(Default, Deserialize)]
@@ -46,7 +48,9 @@ struct NamingRequest<'a> {
     #[serde(borrow)]
     cluster: Option<Text<'a>>,
     healthy_only: bool,
+    #[serde(deserialize_with = "scalar::whole_number")]
     page_no: i64,
+    #[serde(deserialize_with = "scalar::whole_number")]
     page_size: i64,
 }
 
@@ -222,10 +226,18 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
     let view = View { clusters, healthy_only: false, form: Form::Grpc };
-    state.write_service_info(service.key(), &view);
-    close_ok(&mut state.body);
+    let is_written = close_with_list(state, &service, &view);
+    // The subscription stands even if the list is too large, so the client gets the first list that fits.
     if let Some(subscription) = subscription {
         state.plan_first_push(subscription);
+    }
+    if !is_written {
+        if request.subscribe {
+            return refuse_list(state, RESPONSE, &service);
+        }
+        // Clients ignore the list when they unsubscribe, but some need the field. This filter matches no cluster.
+        state.write_service_info(service.key(), &View { clusters: ",", ..view });
+        close_ok(&mut state.body);
     }
     Outcome::Response(RESPONSE)
 }
@@ -248,9 +260,34 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
         state.stores.registry.note_read(service.key(), state.now_ms);
     }
     let view = View { clusters, healthy_only: request.healthy_only, form: Form::Grpc };
-    state.write_service_info(service.key(), &view);
-    close_ok(&mut state.body);
+    if !close_with_list(state, &service, &view) {
+        return refuse_list(state, RESPONSE, &service);
+    }
     Outcome::Response(RESPONSE)
+}
+
+/// End a response with a list. Return false, and add nothing, if clients would not accept its size.
+fn close_with_list(state: &mut State, service: &ServiceName<'_>, view: &View<'_>) -> bool {
+    if state.stores.registry.is_known_too_large(service.key(), view) {
+        return false;
+    }
+    let start = state.body.len();
+    state.write_service_info(service.key(), view);
+    close_ok(&mut state.body);
+    let fits = state.stores.registry.fits_message(state.body.len());
+    if !fits {
+        state.body.truncate(start);
+    }
+    fits
+}
+
+fn refuse_list(state: &mut State, response: &'static str, service: &ServiceName<'_>) -> Outcome {
+    let message = format!(
+        "the instance list of {}@@{} is larger than gRPC clients accept (--list-max-bytes of the server): shorten the \
+         metadata of its instances, or split the service",
+        service.group, service.name
+    );
+    failure(state, response, LIST_TOO_LARGE, &message)
 }
 
 pub(crate) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {

@@ -41,7 +41,7 @@ fn disable(registry: &mut Registry, ip: &str) {
 /// Return whether subscribers are notified. Also check the digest against one that is computed from scratch.
 fn is_pushed(registry: &mut Registry) -> bool {
     let (digest, service) = (registry.service_digest(KEY), registry.services.find(KEY).unwrap());
-    registry.renew_list_digest(service, NOW_MS);
+    registry.renew_list_digest(service);
     assert_eq!(registry.service_digest(KEY), digest);
     !registry.take_changed().is_empty()
 }
