@@ -309,3 +309,16 @@ def test_given_nonce_is_sent() -> None:
     assert decode(one.start()).nonce == one.nonce
     twin = replace(dialling(), nonce=one.nonce)
     assert decode(twin.start()).nonce == one.nonce
+
+
+def test_notes_reach_only_the_peer_and_cannot_be_changed() -> None:
+    one, other = dialling(), accepting(secret=b"the newer secret")
+    one.notes, other.notes, other.old_secret = b"notes of one", b"notes of the other", SECRET
+    assert b"notes of" not in b"".join(exchange(one, other))
+    assert (one.peer_notes, other.peer_notes, other.secret) == (other.notes, one.notes, SECRET)
+
+    one, other = dialling(), accepting()
+    one.notes = b"notes of one"
+    proof = one.feed(other.feed(one.start()))
+    other.feed(proof[:-1] + bytes([proof[-1] ^ 1]))
+    assert (other.peer, other.refusal) == (None, "the cluster secret differs")

@@ -5,9 +5,11 @@ from datetime import timedelta
 import pytest
 import trio
 
+from nacos_core.consensus.membership.settings import cluster_settings
 from nacos_core.consensus.peers import mismatches
 from nacos_core.consensus.peers.addresses import PeerAddress
-from nacos_core.errors import HandshakeRefused
+from nacos_core.errors import HandshakeRefused, SettingsError
+from nacos_core.settings import load
 from nacos_core.simulation.nodes.machine import SECRET as OLD
 from nacos_core.simulation.nodes.network import SimulatedNetwork
 from support.distro_nodes import NAMES, play
@@ -153,3 +155,27 @@ def test_caller_without_the_secret_has_no_effect():
         assert (nodes.listed("n2"), "secret_differs" in list_kinds(nodes, "n2")) == (IPS[1:], False)
 
     play(story)
+
+
+def test_restart_of_all_after_a_leak_keeps_instances_and_nothing_of_the_old_secret():
+    async def story(nodes):
+        for name in NAMES:
+            await restart(nodes, name, BOTH)
+        key = nodes["n1"]._cluster.secrets.digest_key
+        for name in NAMES:
+            relaunch(nodes, name, ONLY_NEW | {"cluster_secret": NEW * 2})
+        await trio.sleep(3)
+        assert [nodes.listed(name) for name in NAMES] == [IPS] * 3
+        await register(nodes, *NAMES)
+        await assert_one_cluster(nodes)
+        assert nodes["n1"]._cluster.secrets.digest_key != key
+
+    play(story)
+
+
+@pytest.mark.parametrize("environment", [{}, {"NACOS_CORE_CLUSTER_SECRET": OLD.decode()}])
+def test_old_secret_without_a_new_one_is_refused(tmp_path, environment):
+    (tmp_path / "old").write_bytes(OLD)
+    flags = {"cluster": "127.0.0.1:8848,127.0.0.2:8848", "old_cluster_secret_file": str(tmp_path / "old")}
+    with pytest.raises(SettingsError, match="needs a different new one"):
+        cluster_settings(load(flags, environment), may_span_machines=True)

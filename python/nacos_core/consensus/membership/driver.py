@@ -131,8 +131,6 @@ class ClusterDriver(Listener):
         self._node_id = node_id
         self._own = own
         self._peers = peers
-        self.secrets = peers.secrets
-        self.has_recent_mismatch = peers.has_recent_mismatch
         self._contacts = {each.peer_address: each.name for each in (*listed, join, *former) if each is not None}
         self._envelopes = Envelopes(peers)
         self._enrolment = Enrolment(
@@ -204,6 +202,11 @@ class ClusterDriver(Listener):
         """The driver of this node's replica."""
         assert self._raft is not None, "attach must be called first"
         return self._raft
+
+    @property
+    def secrets(self) -> Secrets:
+        """The cluster secrets that this node accepts."""
+        return self._peers.secrets
 
     @property
     def cluster_id(self) -> str:
@@ -297,6 +300,10 @@ class ClusterDriver(Listener):
     def is_refused(self, node_id: str) -> bool:
         """Return whether the machine of a member refused the last connection, so that its process is gone."""
         return self._peers.is_refused(node_id)
+
+    def has_recent_mismatch(self) -> bool:
+        """Return whether a member seems to run with another secret."""
+        return self._peers.has_recent_mismatch()
 
     def replaced_ids(self) -> set[str]:
         """Return the members at whose addresses an empty node has answered, so that their processes are gone."""

@@ -84,6 +84,7 @@ NEED_BOTH = {
 """Routes that need two rights: to read, and to write or use."""
 NOT_FOR_READERS = {
     ("GET", "/nacos/v3/admin/core/backup"),  # has the key of the tokens
+    ("GET", "/nacos/v3/admin/core/cluster/secret"),  # would confirm a guess of the secret
     ("GET", "/nacos/v3/console/ai/mcp/importToolsFromMcp"),  # sends requests to other servers
     *(("GET", f"/nacos/v2/core/loader/{name}") for name in ("reloadClient", "reloadCurrent", "smartReloadCluster")),
 }

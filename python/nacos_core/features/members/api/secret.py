@@ -12,6 +12,7 @@ from nacos_core.server.parameters import Parameters, flag
 _PATH: Final = "/nacos/v3/admin/core/cluster/secret"
 
 
+# Not for readers: an id would confirm a guess of the secret, which gives all rights.
 @endpoint(GET(_PATH), access="administrator", response=ClusterSecrets)
 async def get_cluster_secrets(call: Call) -> ClusterSecrets:
     """Return the ids of the cluster secrets that each member accepts."""
