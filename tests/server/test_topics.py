@@ -16,7 +16,8 @@ from nacos_core.consensus.membership.observations import ClientQuery, ClientQuer
 from nacos_core.consensus.membership.topics import JsonAnswer
 from nacos_core.features.access import api as access
 from nacos_core.features.access.sightings import MemberPart
-from nacos_core.features.accounts.api import details
+from nacos_core.features.accounts import login_report
+from nacos_core.features.accounts.api import details, rotation
 from nacos_core.features.ai.api import endpoints as mcp
 from nacos_core.features.audit import api as audit
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
@@ -144,6 +145,14 @@ CASES = [
         ([ClientReport("id", "ip", "m", "applied", 1)], '[["id","ip","m","applied",1,"","",false,""]]'),
     ),
     in_json(audit.REACH_TOPIC, "audit-reach", (None, "null"), (0, "0")),
+    in_json(rotation.EXPIRY_TOPIC, "latest-expiry", (None, "null"), (1, "1")),
+    in_json(login_report.SETTING_TOPIC, "administrator-setting", ("f", '"f"'), (False, "false")),
+    in_json(
+        login_report.LOGINS_TOPIC,
+        "logins",
+        (login_report.LoginQuestion("old", "u", "n", 1), '["old","u","n",1]'),
+        (login_report.MemberLogins(), '{"clients":[],"is_complete":true,"is_refusing":false}'),
+    ),
     in_json(details.TOPIC, "last-use", (None, "null"), ({"u": 1}, '{"u":1}')),
     in_json(
         access.OPTIONS_TOPIC,

@@ -6,7 +6,6 @@ from typing import Final, Literal
 import anyio
 
 from nacos_core.client.administration.remote import Remote, to_ms
-from nacos_core.client.errors import NotSupported
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.results.access import AccessReport, HardeningStep, LoginReport, Overlap
 from nacos_core.results.accounts import AccountDetails
@@ -55,8 +54,6 @@ class Access:
             user: only the clients of this user.
             wait_seconds: wait up to this long until no such client is active.
         """
-        if scope == "password" and (await self._remote.admin.identify()).startswith("Nacos"):
-            raise NotSupported(NO_OVERLAPS)  # asked before each new password, which Nacos can set too
         remote, deadline = self._remote.lacking(NO_OVERLAPS), anyio.current_time() + wait_seconds
         while True:
             found = await remote.get("/nacos/v3/auth/logins", LoginReport, scope=scope, username=user)

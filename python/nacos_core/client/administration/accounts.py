@@ -95,15 +95,16 @@ class Users:
         return await self._remote.lacking(NO_OVERLAPS).post(f"{_PATH}/user/retire", bool, username=name)
 
     async def set_password(self, name: str, password: str) -> None:
-        """Change the password of a user. The old one and its logins end at once."""
-        admin = self._remote.admin
+        """Change the password of a user. The old one and its logins end at once; warnings name their clients."""
+        admin, remote = self._remote.admin, self._remote.on({})
         try:
-            await self._remote.send("PUT", f"{_PATH}/user", username=name, newPassword=password)
+            await remote.send("PUT", f"{_PATH}/user", username=name, newPassword=password)
         except AccessDenied as error:
             if admin.login and admin.login.username != name and (kind := await admin.identify()).startswith("Nacos"):
                 remedy = respell(f"{kind} may refuse even administrators, so log in with --username {name}")
                 raise AccessDenied(f"{error} ({remedy})", error.code) from None
             raise
+        remote.conclude(None)
 
 
 class Roles:

@@ -27,6 +27,7 @@ def _open(host: Host) -> None:
 async def _start(host: Host) -> None:
     watch = host.context.own(tasks.RefusalWatch)
     host.state[Enforcement].on_release = host.state[Accounts].on_new_rights = watch.wake
+    host.state[Accounts].has_enforcement = lambda: bool(host.state[Enforcement].namespaces)
     host.keep_running("access", watch.run)
 
 

@@ -156,12 +156,12 @@ class Merge:
 
     def add_ended(self, clients: Iterable[ClientLogin], *, was_refused: bool) -> None:
         """Take in ended logins, each at one address. A client may have logged in at another member since."""
-        open = (
+        unmended = (
             it
             for it in clients
             if max(self._first_uses.get((it.application, *it.addresses), {}).values(), default=0) <= it.last_seen
         )
-        for it in merge_clients(msgspec.structs.replace(each, is_active=True) for each in open):
+        for it in merge_clients(msgspec.structs.replace(each, is_active=True) for each in unmended):
             name = (it.application, it.user, "", f"a new login, because {it.text}", False)
             self._rows[name] = RefusedClient(*name, it.addresses, it.last_seen, was_refused)
 

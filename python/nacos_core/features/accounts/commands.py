@@ -145,7 +145,7 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
 class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     """Change the password of a user, and keep the old one and its logins for a time."""
 
-    need = "reserve"
+    need = "nothing"
     min_version = OVERLAP_VERSION
 
     password_hash: str

@@ -22,6 +22,7 @@ from nacos_core.features.accounts.tasks.overlap_ends import end_overlaps
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
+from nacos_core.server.writes import Step
 from nacos_core.system.services import SerialRunner
 
 _logger = logging.getLogger(__name__)
@@ -69,6 +70,11 @@ async def _start(host: Host) -> None:
         host.keep_running("overlaps", partial(end_overlaps, host))
 
 
+def _steps(host: Host) -> Iterator[Step]:
+    if host.settings.auth:
+        yield Step("receipt", None, warn=partial(rotation.warn_of_cut_off, host.context))
+
+
 def _warn_if_open(context: Context) -> None:
     if not context.settings.auth and context.state[Accounts].users():
         _logger.warning("the data has users, but authentication is off, so all requests are allowed: use --auth on")
@@ -86,6 +92,7 @@ FEATURE: Final = Feature(
     endpoints=[login, console, users, roles, access_tokens, details, rotation, oidc],
     authenticator=_make_authenticator,
     open=_open,
+    steps=_steps,
     start=_start,
     on_ready=_warn_if_open,
     metrics=_metrics,

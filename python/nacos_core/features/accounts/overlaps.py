@@ -1,12 +1,12 @@
 """Old passwords and keys, and what a login depends on (docs/reference/credentials.md)."""
 
 import hashlib
-from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 import msgspec
 
 from nacos_core.results.access import EndCause
+from nacos_core.system.clock import timestamp
 
 OVERLAP_VERSION: Final = 7
 """Members of earlier versions know one password for each user, and one key."""
@@ -80,4 +80,4 @@ def name_key(key: bytes) -> str:
 
 def format_utc(time_ms: int) -> str:
     """Return a time as the commands print it."""
-    return f"{datetime.fromtimestamp(time_ms // 1000, UTC):%Y-%m-%dT%H:%M:%SZ}"
+    return timestamp(time_ms).partition(".")[0] + "Z"

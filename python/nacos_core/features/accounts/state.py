@@ -139,6 +139,8 @@ class Accounts:
         """Users that are not stored. Only this node knows them."""
         self.on_new_rights: Callable[[], None] = lambda: None
         """Called after each change of roles, permissions or networks."""
+        self.has_enforcement: Callable[[], bool] = lambda: False
+        """Tells whether applications need a login in some namespaces, also on open routes."""
         for role, permission in BUILT_IN_PERMISSIONS.items():
             hub.access.set_role(role, [permission])
 

@@ -7,7 +7,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import format_time
-from nacos_core.tools.accounts.logins import describe_overlaps, name_client, name_place
+from nacos_core.common.client_names import name_place
+from nacos_core.tools.accounts.logins import describe_overlaps, name_client
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED, UNKNOWN
@@ -88,7 +89,7 @@ def _describe(found: AccessReport) -> Iterator[str]:
             why = ", outside the networks of its role" if each.is_outside_networks else ""
             yield f"  {need}{why}  ({'refused, ' if each.was_refused else ''}last seen {format_time(each.last_seen)})"
     for each in found.dns_clients:
-        yield f"Clients at {name_place(each)} need {each.resource}. --auth on serves them."
+        yield f"Clients at {name_place(each.addresses)} need {each.resource}. --auth on serves them."
     if found.missing_members:
         yield f"The report is incomplete: no answer from {', '.join(found.missing_members)}."
     if found.unchecked_members:

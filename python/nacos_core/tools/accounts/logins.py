@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import format_time
+from nacos_core.common import client_names
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED, UNKNOWN
@@ -15,23 +16,14 @@ if TYPE_CHECKING:
     from nacos_core.results.access import ClientLogin, LoginReport, RefusedClient
     from nacos_core.tools.shared.printer import Printer
 
-_ADDRESSES_COUNT: Final = 5
-
 STATUS_EPILOG: Final = "The exit code is 1 while a client uses the old one, and 4 if that is unknown."
 wait_option: Final = option("--wait", metavar="TIME", type=kinds.seconds(0), help="wait until no client uses it")
 yes_flag: Final = flag("--yes", help="do not ask")
 
 
-def name_place(row: RefusedClient | ClientLogin) -> str:
-    """Return the first addresses of a client."""
-    shown, rest = row.addresses[:_ADDRESSES_COUNT], row.addresses[_ADDRESSES_COUNT:]
-    return ", ".join(shown) + (f" and {len(rest)} more" if rest else "")
-
-
 def name_client(row: RefusedClient | ClientLogin) -> str:
     """Return application, addresses and user."""
-    login = f"user {row.user}" if row.user else "no valid login"
-    return f"{row.application or 'A client'} at {name_place(row)} ({login})"
+    return client_names.name_client(row.application, row.addresses, row.user)
 
 
 def list_active(found: LoginReport) -> list[ClientLogin]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import format_time
-from nacos_core.client.errors import AccessDenied, NotSupported
+from nacos_core.client.errors import ServerRefused
 from nacos_core.domain.accounts import OVERLAP_SECONDS, OVERLAP_SECONDS_MAX
 from nacos_core.tools.accounts import logins
 from nacos_core.tools.accounts.details import details_flag, load_details, show_list
@@ -77,20 +77,21 @@ def set_password(out: Printer, client: BlockingClient, user: str, overlap: float
     if overlap is not None:
         _rotate(out, client, user, overlap)
         return DONE
-    result: dict[str, object] = {"changed": user}
+    if not yes and out.can_ask() and not _confirm_password(out, client, user):
+        return REFUSED
+    client.users.set_password(user, read_new_password(out, user))
+    out.result({"changed": user}, f"changed the password of {user}")
+    return DONE
+
+
+def _confirm_password(out: Printer, client: BlockingClient, user: str) -> bool:
     try:
         found = client.access.logins("password", user=user)
-    except (AccessDenied, NotSupported):  # users may change their own password, also at Nacos
+    except ServerRefused:  # users may change their own password, also at Nacos
         out.hint(f"cannot list the applications that log in as {user}; they will need the new password")
-    else:
-        advice = f"`nacos-core user rotate {user}` would keep them working."
-        if not logins.confirm_cut(out, found, advice, is_confirmed=yes or not out.can_ask()):
-            return REFUSED
-        if active := logins.list_active(found):
-            result["cutOff"] = active
-    client.users.set_password(user, read_new_password(out, user))
-    out.result(result, f"changed the password of {user}")
-    return DONE
+        return True
+    advice = f"`nacos-core user rotate {user}` would keep them working."
+    return logins.confirm_cut(out, found, advice, is_confirmed=False)
 
 
 @main.command("rotate", epilog=SOURCES)

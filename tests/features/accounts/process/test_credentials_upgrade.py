@@ -14,7 +14,7 @@ def test_logins_of_0_6_follow_each_change(tmp_path, monkeypatch):
     monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "the new password")
     with open_site(tmp_path, members_count=3, python=test_rolling_upgrade.RELEASED_0_6) as site:
         first, *others = nodes = site.cluster.nodes
-        commands = Commands(first.url, "--username", "nacos", "--password", ADMINISTRATOR_PASSWORD)
+        commands = Commands(first.address, "--username", "nacos", "--password", ADMINISTRATOR_PASSWORD)
 
         def collect(*tokens):
             return {accepts(node, token) for node in nodes for token in tokens}
@@ -24,7 +24,10 @@ def test_logins_of_0_6_follow_each_change(tmp_path, monkeypatch):
         assert collect(leaked, Accounts(first.port).token) == {True}
         for words in ("user rotate rotated", "signing-key rotate"):
             assert "finish-upgrade" in commands.refused(*words.split())
-        assert "also ends the logins of all other users" in commands.run("user", "password", "nacos").err
+        assert (
+            "also ends the logins of all other users"
+            in commands.run("user", "password", "nacos", stdin=b"n\n", is_terminal=True).err
+        )
         assert "no answer from" in commands.refused("signing-key", "rotate", "--now")
         commands.ok("signing-key", "rotate", "--now", "--yes")
         wait_until(lambda: collect(leaked) == {False})

@@ -36,7 +36,7 @@ def secret(cluster):
 
 
 def connect(node, password):
-    return Commands(node.url, "--username", "nacos", "--password", password)
+    return Commands(node.address, "--username", "nacos", "--password", password)
 
 
 def restart(node, password):
@@ -81,7 +81,7 @@ def test_leaked_credential_fails_everywhere(cluster, secret, user, password, lin
     with ExitStack() as stack:
         leaked, others = (open_applications(stack, cluster, user, each) for each in (password, secret))
         *_, printed = (commands.run(*line.split()) for line in lines)
-        assert (printed.code, printed.err.count("  app-")) == (0, 3), printed
+        assert (printed.code, printed.err.count(" app-")) == (0, 3), printed
         check_cut_off(commands, leaked, others)
     for node in cluster.nodes:
         node.kill()

@@ -252,3 +252,13 @@ def test_expired_access_token_is_named(node, commands, start):
     assert list_ended(commands) == [("job", "token job", "access-token")]
     assert not job.is_served()
     assert "its access token has expired" in commands.refused("access", "report")
+
+
+def test_status_of_an_observing_node_names_ended_logins_once_they_matter(node, commands, start):
+    node.arguments = ["--auth", "observe"]
+    restart(node)
+    cart = start("cart")
+    commands.ok("user", "password", "shop")
+    assert (cart.is_served(), list_ended(commands)) == (True, [])
+    assert "has a new password" in commands.ok("access", "enforce", "public", "--yes")
+    assert list_ended(commands) == [("cart", "shop", "password")]

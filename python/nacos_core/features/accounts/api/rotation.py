@@ -4,13 +4,20 @@ from collections.abc import Callable
 from typing import Final, cast, get_args
 
 import msgspec
+import trio
 
+from nacos_core.common.client_names import name_client
 from nacos_core.consensus.membership.topics import json_topic_without_question
 from nacos_core.domain.accounts import ADMINISTRATOR, OVERLAP_SECONDS, OVERLAP_SECONDS_MAX
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.api.parameters import OPTIONAL_USER
 from nacos_core.features.accounts.api.users import NewPassword, OneUser
-from nacos_core.features.accounts.commands import RetirePassword, RetireSigningKey
+from nacos_core.features.accounts.commands import (
+    RetirePassword,
+    RetireSigningKey,
+    SetAdministratorPassword,
+    SetPassword,
+)
 from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC, LoginQuestion, Scope, build_report
 from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS
 from nacos_core.features.accounts.rules import AccountRefused
@@ -18,11 +25,13 @@ from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.results.access import LoginReport, Overlap
+from nacos_core.server.authorization import may_read_all
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, flag, text
+from nacos_core.server.receipts import Draft
 
 _PATH: Final = "/nacos/v3/auth"
 _MARGIN_MS: Final = 10_000
@@ -113,6 +122,22 @@ async def report_logins(call: Call, asked: ListedLogins) -> LoginReport:
     answers = await context.cluster_query.ask_all(LOGINS_TOPIC, question)
     parts = {address: it for address, it in answers.by_address.items() if it.is_refusing or question.scope != "ended"}
     return msgspec.structs.replace(build_report(overlaps, parts, answers.missing), warnings=warnings)
+
+
+async def warn_of_cut_off(context: Context, draft: Draft) -> list[str]:
+    """Return the warnings of a new password. They follow the change, so that no silent member delays it."""
+    user = next((it.user for it in draft.commands if isinstance(it, SetPassword | SetAdministratorPassword)), "")
+    if not user or not may_read_all(context, draft.request):
+        return []
+    warnings = [ENDS_ALL_LOGINS] if user == ADMINISTRATOR and not context.own(Upgrade).is_finished() else []
+    with trio.move_on_after(draft.wait_seconds):
+        answers = await context.cluster_query.ask_all(LOGINS_TOPIC, LoginQuestion("ended", "" if warnings else user))
+        found = build_report([], answers.by_address, answers.missing)
+        for it in found.clients:
+            if it.is_active:
+                warnings.append(f"cut off {name_client(it.application, it.addresses, it.user)}: {it.text}")
+        return [*warnings, *(f"further clients may be cut off: {each}" for each in found.unknown)]
+    return [*warnings, "clients may be cut off: `nacos-core status` names them"]
 
 
 def tell_latest_expiry(context: Context, _: None) -> int:

@@ -405,7 +405,8 @@ class Authenticator:
     def _checked(self, login: Password, address: str, fingerprints: list[str], matched: str) -> None:
         self._count(login, address, bool(matched))
         self._start_next(None)
-        for each in [matched] if matched else fingerprints:
+        decided = [matched] if matched else fingerprints
+        for each in decided:
             self._checked_passwords.remember(login, each, is_right=bool(matched))
         self._answer_stored(self._being_checked.pop(login), login, matched)
 

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Final
 
-from nacos_core.features.access.state import Enforcement
 from nacos_core.features.accounts.login_report import SENT_COUNT_MAX, LoginQuestion, MemberLogins
 from nacos_core.features.accounts.overlaps import Login, Verdict, read_label
 from nacos_core.features.accounts.tasks.authentication import Authenticator
@@ -50,5 +49,5 @@ async def list_own_logins(context: Context, question: LoginQuestion) -> MemberLo
     await context.background.for_each(scan(), lambda _: None)
     clients = sorted(found.values(), key=lambda it: (it.is_active, it.last_seen), reverse=True)
     has_more = authenticator.uses.lost_until_ms > now_ms or any(each.is_active for each in clients[SENT_COUNT_MAX:])
-    is_refusing = context.settings.auth is True or bool(context.state[Enforcement].namespaces)
+    is_refusing = context.settings.auth is True or authenticator.accounts.has_enforcement()
     return MemberLogins(clients[:SENT_COUNT_MAX], not has_more, is_refusing)
