@@ -21,8 +21,9 @@ MERGE_SECONDS_MAX: Final = 5.0
 NODE_PUSHES_PER_SECOND: Final = 5000
 """Above this rate for all services together, the merge time grows up to ``NODE_MERGE_SECONDS_MAX``."""
 NODE_MERGE_SECONDS_MAX: Final = 1.0
-SPARE_PUSHES_PER_SECOND: Final = 25_000
-"""Below this rate, the node has time to spare, and the merge time grows only up to ``SPARE_MERGE_SECONDS_MAX``."""
+SPARE_PUSHES_PER_SECOND: Final = 35_000
+"""Below this rate, the node has time to spare, and the merge time grows only up to ``SPARE_MERGE_SECONDS_MAX``.
+In the benchmark of a site, 30,000 small pushes per second take about half of a processor."""
 SPARE_MERGE_SECONDS_MAX: Final = 0.2
 """A replaced instance is two changes in a row, so its new address always waits for the whole merge time."""
 SUBSCRIPTION_PUSHES_COUNT: Final = 10
