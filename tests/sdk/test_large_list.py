@@ -6,7 +6,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from harness import Client, instance
-from support.patience import wait_until
+from support.patience import PATIENCE_S, wait_until
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 from test_java import V3
@@ -30,13 +30,13 @@ def test_subscriber_keeps_its_connection_and_becomes_current_again(own_node, com
         began, big, other = time.monotonic(), java.subscribe("big"), java.subscribe("other")
         provide(first, range(1, 101))
         provide(second, range(101, 174))  # the most that fit
-        big.wait_for(list(range(1, 174)), began)
-        before = list_clients()
+        big.wait_for(list(range(1, 174)), began, PATIENCE_S)
+        before, began = list_clients(), time.monotonic()
 
         provide(second, range(101, 175))
         wait_until(lambda: "larger than gRPC clients accept" in call_http(own_node.port, "GET", "/health").text)
         first.call("InstanceRequest", phrases.register("other"))
-        other.wait_for([80], began)
+        other.wait_for([80], began, PATIENCE_S)
         provide(second, [101])
-        big.wait_for(list(range(1, 102)), began)
+        big.wait_for(list(range(1, 102)), began, PATIENCE_S)
         assert list_clients() == before

@@ -54,9 +54,9 @@ class LogTime:
     def __init__(self) -> None:
         self.shift_ms = 0
         self.leaps: list[Leap] = []
-        self._observers: list[Callable[[], None]] = []
+        self._observers: list[Callable[[], object]] = []
 
-    def when_shifted(self, observer: Callable[[], None]) -> None:
+    def when_shifted(self, observer: Callable[[], object]) -> None:
         """Call ``observer`` after each correction that this member applies."""
         self._observers.append(observer)
 

@@ -385,6 +385,7 @@ class Pushes:
 
     def _push_to_new_subscribers(self, now: float, now_ms: int) -> None:
         connections = self._hub.connections
+        self._schedule.record_subscriptions(self._hub.naming.count_subscriptions())
         patience_seconds = self._schedule.find_patience(connections.count_new_subscribers())
         connections.push_to_new_subscribers(now_ms, patience_ms=round(patience_seconds * 1000))
         self._new_subscribers_at = now + patience_seconds / _LOOKS_PER_PATIENCE_COUNT if patience_seconds else inf

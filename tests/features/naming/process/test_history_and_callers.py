@@ -236,7 +236,8 @@ def test_user_sees_only_what_it_may_read(tmp_path, connect):
         wait_until(lambda: ask(node, "attention", accounts.token)["services"])
         found = ask(node, "callers", token)
         assert (found["callers"], found["callees"], found["hiddenCount"]) == ([], [], 1)
-        assert ask(node, "attention", token) == {"services": [], "totalCount": 0, "missingMembers": []}
+        nothing = {"services": [], "totalCount": 0, "missingMembers": [], "largeLists": []}
+        assert ask(node, "attention", token) == nothing
         assert ask(node, "service/configs", token) == {"configs": [], "totalCount": 0, "missingMembers": []}
         for user, names in ((accounts.token, ["vault"]), (token, [])):
             answer = call_http(node.port, "GET", "/nacos/v3/console/ns/departures", {"accessToken": user})

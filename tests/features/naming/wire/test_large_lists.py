@@ -56,7 +56,8 @@ def test_subscribers_get_no_list_until_it_fits_again(tmp_path, encodings):
         assert (take_sizes(node, early), take_sizes(node, late)) == ([], [])
         assert len(call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": "big"}).json["hosts"]) == 10
         assert "@@big" in call_http(node.port, "GET", "/health").text
-        assert len(Commands(node.url).run("status", "--json").json()["troubles"]) == 1
+        status = Commands(node.url).run("status")
+        assert (status.code, status.out.count("@@big")) == (1, 1)
 
         provide(provider, 7)
         assert (take_sizes(node, early), take_sizes(node, late), list_kinds(node)) == ([7], [7], [])
