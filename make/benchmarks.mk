@@ -1,7 +1,7 @@
 # Benchmarks
 
 .PHONY: logins-bench bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
-.PHONY: commands-bench pauses-bench cluster-bench scale load results
+.PHONY: delivery-bench commands-bench pauses-bench cluster-bench scale load results
 
 ## results: measure all tables of benches/RESULTS.md, and write it and docs/site.svg; needs root, ip, Go, Java and Maven
 results: build generator .venv/.test-tools
@@ -41,6 +41,10 @@ restart-bench: build
 ## logins-bench: start Java clients with users of their own at once, after a restart; needs Java and Maven
 logins-bench: build .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python benches/logins.py $(ARGS)
+
+## delivery-bench: time five publications until real applications have them; ARGS='--other PYTHON'; needs the tools of `delivery`
+delivery-bench: build .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python benches/delivery.py $(ARGS)
 
 ## client-bench: measure the Python client beside another version and nacos-sdk-python
 client-bench: build

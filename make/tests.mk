@@ -1,7 +1,7 @@
 # Further tests and checks
 
 .PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
-.PHONY: last-version soak test-slow test-stateful model verify rust-tests races fuzz python-tests
+.PHONY: delivery last-version soak test-slow test-stateful model verify rust-tests races fuzz python-tests
 
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
 # because they share servers.
@@ -97,6 +97,10 @@ test-all: verify
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: extension .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
+
+## delivery: the callbacks of ten clients must get each change, as in ARGS=--auth; needs Java, Maven, Go, Node.js, nginx
+delivery: extension .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos.delivery $(ARGS)
 
 ## soak: the wheel in dist/ upgrades the previous release, and serves a site for two hours; needs Java, Maven, Go
 SOAKED_WHEEL ?= $(wildcard dist/*linux*_$(shell uname -m).whl)

@@ -59,15 +59,15 @@ class Security:
                 node.trust = ssl.create_default_context(cafile=folder / "ca.pem")
                 node.environment["NACOS_CORE_CA_FILE"] = str(folder / "ca.pem")
 
-    def create_user(self) -> None:
-        """Create the user of the applications, who may read and write in one namespace."""
+    def create_user(self, name: str = USER) -> None:
+        """Create a user with the password of the applications, who may read and write in one namespace."""
         if not self._has_auth:
             return
         self.log_in()
         for path, fields in (
-            ("user", {"username": USER, "password": self._user_password}),
-            ("role", {"role": USER, "username": USER}),
-            ("permission", {"role": USER, "resource": "public:*:*", "action": "rw"}),
+            ("user", {"username": name, "password": self._user_password}),
+            ("role", {"role": name, "username": name}),
+            ("permission", {"role": name, "resource": "public:*:*", "action": "rw"}),
         ):
             answer = ask(self._cluster.leader(), "POST", f"{_AUTH}/{path}", **fields)
             assert answer is not None and answer.status == 200, f"cannot create the {path}: {answer}"  # noqa: PT018

@@ -12,7 +12,7 @@ It ends when its standard input ends. Standard output is only for replies and ev
 if a test fails. Instances always have all fields: `{"ip", "port", "weight", "healthy", "enabled", "ephemeral",
 "cluster", "metadata"}`.
 
-Those for Go, Java, Python and Node.js log in with `CLIENT_USERNAME` and `CLIENT_PASSWORD` and use the namespace
+Programs log in with `CLIENT_USERNAME` and `CLIENT_PASSWORD`. Those for Go, Java, Python and Node.js use the namespace
 `CLIENT_NAMESPACE`, if these environment variables are set. All except Java 1.x use TLS with a certificate of their own
 if `CLIENT_TLS` names a folder with `ca.pem`, `client.pem` and `client-key.pem`. With `CLIENT_USES_ENDPOINT`, the
 programs for Java and Go get their servers from the given address. With `CLIENT_USES_ONE_PORT`, those for Go, Python

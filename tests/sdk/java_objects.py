@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-CLIENT = ClientKind("java-3.3", TOOLCHAIN, partial(build, "v33", "Calls", FOLDER / "Calls.java"))
+NEWEST_SOURCES = (FOLDER / "Calls.java", FOLDER / "SdkClient.java")
+CLIENT = ClientKind("java-3.3", TOOLCHAIN, partial(build, "v33", "Calls", *NEWEST_SOURCES))
 MAINTAINER = ClientKind("maintainer-3.2", TOOLCHAIN, partial(build, "maintainer32", "Calls", FOLDER / "Calls.java"))
 OLD_MAINTAINER = ClientKind("maintainer-3.1", TOOLCHAIN, partial(build, "maintainer", "Calls", FOLDER / "Calls.java"))
 NACOS = "com.alibaba.nacos"

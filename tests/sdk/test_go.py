@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from typing import TYPE_CHECKING, ClassVar
 
 from harness import GROUP, HERE, ClientKind, build_if_changed, run, unique
@@ -14,6 +15,11 @@ FOLDER = HERE / "go"
 PROGRAM = FOLDER / ".build" / "client"
 QUICK_BUILD = ("-gcflags=all=-N -l", "-trimpath")
 """Options without optimization. Programs with the same options share the compiled SDK."""
+OLD_SDK = ("github.com/nacos-group/nacos-sdk-go/v2", "v2.2.9")
+OLD_SUMS = (
+    " h1:etzCMnB9EBeSKfaDIOe8zH4HO/8fycpc6s0AmXCrmAw=",
+    "/go.mod h1:9FKXl6FqOiVmm72i8kADtbeK71egyG9y3uRDBg41tpQ=",
+)
 
 
 def build() -> list[str]:
@@ -24,6 +30,22 @@ def build() -> list[str]:
 
     build_if_changed(PROGRAM.parent, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)
     return [str(PROGRAM)]
+
+
+def build_old() -> list[str]:
+    """Compile the same program with the last SDK before 2.3, which needs the same other modules."""
+    folder = PROGRAM.parent / "old"
+
+    def compile_it() -> None:
+        for name in ("go.mod", "go.sum", "main.go"):
+            shutil.copy(FOLDER / name, folder)
+        with (folder / "go.sum").open("a") as sums:
+            sums.writelines(f"{' '.join(OLD_SDK)}{each}\n" for each in OLD_SUMS)
+        run(["go", "mod", "edit", "-require", "@".join(OLD_SDK)], folder)
+        run(["go", "build", *QUICK_BUILD, "-o", PROGRAM.name, "."], folder, CGO_ENABLED="0", GOWORK="off")
+
+    build_if_changed(folder, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)
+    return [str(folder / PROGRAM.name)]
 
 
 class TestGo(Scenarios):

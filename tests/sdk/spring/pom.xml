@@ -30,6 +30,13 @@
         <spring-cloud-alibaba>2025.1.0.0</spring-cloud-alibaba>
       </properties>
     </profile>
+    <!-- An addition to boot3, for the program in recorder/. -->
+    <profile>
+      <id>recorder</id>
+      <properties>
+        <line>recorder</line>
+      </properties>
+    </profile>
     <!-- An addition to boot3, for the program in pool/. -->
     <profile>
       <id>actuator</id>

@@ -60,8 +60,15 @@ impl Client {
             let address: std::net::SocketAddr = address.parse().expect("an address with a port");
             props = props.remote_grpc_port(address.port());
         }
-        let naming = NamingServiceBuilder::new(props.clone()).build().await?;
-        let config = ConfigServiceBuilder::new(props).build().await?;
+        let login = std::env::var("CLIENT_USERNAME").ok().zip(std::env::var("CLIENT_PASSWORD").ok());
+        if let Some((username, password)) = &login {
+            props = props.auth_username(username).auth_password(password);
+        }
+        let (mut naming, mut config) = (NamingServiceBuilder::new(props.clone()), ConfigServiceBuilder::new(props));
+        if login.is_some() {
+            (naming, config) = (naming.enable_auth_plugin_http(), config.enable_auth_plugin_http());
+        }
+        let (naming, config) = (naming.build().await?, config.build().await?);
         Ok(Self { naming, config, subscription: Arc::new(Subscription) })
     }
 

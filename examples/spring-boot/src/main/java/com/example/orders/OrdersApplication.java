@@ -15,6 +15,7 @@ public class OrdersApplication {
     record Settings(String currency, @DefaultValue("10") int pool) {}
 
     public static void main(String[] arguments) {
+        System.setProperty("clientWorkerThreadCount", "4"); // with fewer threads, the client never renews its login
         SpringApplication application = new SpringApplication(OrdersApplication.class);
         application.addListeners(new ConfigReporter("orders.yaml", Settings.class));
         application.run(arguments);
