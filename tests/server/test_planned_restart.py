@@ -8,6 +8,7 @@ import pytest
 import trio
 import trio.testing
 
+from nacos_core.node.stopping import TOGETHER_SECONDS
 from nacos_core.server.standing import driver, moves
 from nacos_core.server.standing.restarts import Restarts, drop_expected, has_successor, why_unsettled
 from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, find_troubles
@@ -171,6 +172,23 @@ def test_client_with_one_address_delays_the_stop_only_briefly() -> None:
     play(story)
 
 
+@pytest.mark.parametrize(("stopping", "is_asked"), [(NAMES, False), (NAMES[:2], True)])
+def test_members_that_stop_together_keep_their_clients(stopping, is_asked, monkeypatch: pytest.MonkeyPatch) -> None:
+    asked = []
+    monkeypatch.setattr(driver, "ask_to_reconnect", lambda *arguments: asked.append(arguments))
+
+    async def story(nodes: Nodes) -> None:
+        await by_role(nodes)
+        async with open_application(nodes.wiring, "app", [NAMES[0]]) as client, trio.open_nursery() as nursery:
+            await client.config.publish("app", "first")
+            for name in stopping:
+                nursery.start_soon(nodes[name].drain)
+                await trio.sleep(0.15)
+        assert bool(asked) == is_asked
+
+    play(story)
+
+
 def test_client_that_ignores_requests_is_dismissed_after_its_write(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(moves, "_DEAF_CLIENTS", ("Nacos-Python-Client",))
 
@@ -178,11 +196,11 @@ def test_client_that_ignores_requests_is_dismissed_after_its_write(monkeypatch: 
         leader, _, own = await by_role(nodes)
         async with open_application(nodes.wiring, "app", [own]) as client, trio.open_nursery() as nursery:
             await client.config.publish("app", "first")
-            nodes.machines[leader].process.stalled_until = trio.current_time() + 0.25
-            nursery.start_soon(client.config.publish, "app", "second")
-            await trio.sleep(0.05)
             nursery.start_soon(nodes[own].drain)
-            await trio.sleep(0.15)
+            await trio.sleep(TOGETHER_SECONDS - 0.05)
+            nodes.machines[leader].process.stalled_until = trio.current_time() + 0.5  # the reports wait for half of it
+            nursery.start_soon(client.config.publish, "app", "second")
+            await trio.sleep(0.45)
             ((connection, _),) = nodes[own].hub.connections.clients()
             assert nodes[own].hub.connections.push(connection, "ClientDetectionRequest", "internal", b"{}") is not None
             await until(lambda: not nodes[own].hub.connections.clients(), 1)

@@ -16,6 +16,9 @@ _logger = logging.getLogger("nacos_core")
 
 HAND_OVER_SECONDS: Final = 0.5
 """How long a stopping leader waits for a new leader."""
+TOGETHER_SECONDS: Final = 0.5
+"""Members whose stops begin within this time stop together."""
+_REPORTS_SECONDS: Final = 0.25
 FOLLOW_SECONDS: Final = 4.0
 """Time for a gRPC client to follow the request to move. Its connection is ended afterwards."""
 FINISH_SECONDS: Final = 3.0
@@ -41,10 +44,18 @@ async def hand_over_leadership(raft: "RaftDriver") -> None:
 async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners | None") -> None:
     """Send all clients to other members, close the ports and answer the last requests. See ``Node.drain``."""
     standing = host.context.standing
+    if not host.raft.replica.machine.is_alone:
+        standing.announce_stop()  # also as the last member, because the others would send it their clients
     if not standing.has_successor():
         return
-    standing.announce_stop()
+    together_until = trio.current_time() + TOGETHER_SECONDS
     await hand_over_leadership(host.raft)
+    standing.refuse_new_clients()
+    if host.hub.connections.clients():
+        # A Java client that is sent to stopping members later connects twice, and then forgets its listeners.
+        await trio.sleep_until(together_until)
+        with trio.move_on_after(_REPORTS_SECONDS):
+            await standing.update_reports()
     await _move_clients(host)
     if reactor is not None and listeners is not None:
         reactor.stop_listening()
@@ -55,7 +66,6 @@ async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners |
 async def _move_clients(host: "Host") -> None:
     """Return when all gRPC clients have left, or no member can take them."""
     standing, connections = host.context.standing, host.hub.connections
-    standing.refuse_new_clients()
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
     due: dict[int, float] = {}
     """By connection: when it is dismissed if it is still open. The first time ends only its stream."""

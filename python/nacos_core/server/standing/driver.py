@@ -215,13 +215,17 @@ class MemberHealth:
         """Return whether this member has clients to pass on, and another member can take them."""
         return self.is_serving and has_successor(self._gather_facts())
 
+    async def update_reports(self) -> None:
+        """Ask the other members for their present standing. Their regular reports are up to a second old."""
+        async with trio.open_nursery() as nursery:
+            self._ask_for_reports(nursery)
+
     async def settle(self) -> None:
         """Wait a short time for the links to all running members. Call this just before ``open``."""
         self._settled_by = trio.current_time() + SETTLE_SECONDS_MAX
         with trio.move_on_after(_SETTLE_WAIT_SECONDS):
             while self._unsettled:
-                async with trio.open_nursery() as nursery:
-                    self._ask_for_reports(nursery)
+                await self.update_reports()
                 self._check_settled(self._gather_facts())
                 if self._unsettled:
                     await trio.sleep(_SETTLE_STEP_SECONDS)
