@@ -845,6 +845,36 @@ class Connections:
         """Repeat failed pushes by the rules of `push.retries.Retries`. Return when to call this again; None if no push
         is open and no hold runs.
         """
+    def await_reports(self, namespace: str, group: str, data_id: str) -> None:
+        """Wait for a report of each outdated listener of a configuration. Their reminders begin anew."""
+
+    def remind(self, now_ms: int, *, elapsed_ms: int, pauses_ms: Sequence[int], count_max: int) -> tuple[int, bool]:
+        """Notify the listeners again whose pause has ended. Return their number, and whether any has reminders left.
+
+        Args:
+            elapsed_ms: the time of a monotonic clock.
+        """
+
+    def stragglers(
+        self, namespace: str, *, since_ms: int, count_max: int
+    ) -> list[tuple[str, str, tuple[str, str, str], bool, bool]]:
+        """Return the listeners that were behind at this ``elapsed_ms`` and still are, and the unresponsive subscribers.
+
+        A row has the client id, the kind, the key, whether the client may read it, and whether it has acknowledged.
+        """
+
+    def may_read_config(self, connection: int, namespace: str, group: str, data_id: str) -> bool:
+        """Return whether a connection may learn of a configuration, by the login of its last request."""
+
+    def has_asked(self, connection: int) -> bool:
+        """Return whether a client has sent a request beside the checks of its connection."""
+
+    def adopt_listener(self, connection: int, namespace: str, group: str, data_id: str, tenant: str) -> None:
+        """Add a listener that a client has, but has not registered on this connection."""
+
+    def config_keys(self, namespace: str, count: int) -> list[tuple[str, str, str]]:
+        """Return the first ``count`` keys of the configurations in a namespace."""
+
     def hold_config_pushes(self, connection: int, until_ms: int) -> None:
         """Hold back the notifications of a listener. The first `retry_pushes` from `until_ms` on sends them."""
     def delegate_acknowledgements(self) -> None:

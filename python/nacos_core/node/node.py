@@ -244,7 +244,13 @@ class Node(NodeParts, Visited, WithClient):
         start("budgets", partial(log_excesses, self._hub))
         start(
             "detection",
-            partial(run_detection, hub=self._hub, wall_clock=self._wall_clock, process_events=self._process_events),
+            partial(
+                run_detection,
+                hub=self._hub,
+                wall_clock=self._wall_clock,
+                process_events=self._process_events,
+                on_scan=self._pushes.check_listeners,
+            ),
         )
 
     async def _wait_for_majority(self, damage: healing.Damage) -> "tuple[Configuration, tuple[str, ...]]":

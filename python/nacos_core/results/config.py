@@ -157,6 +157,31 @@ class OtherRejection(msgspec.Struct, rename="camel"):
     reported_at = Time("reported")
 
 
+class StaleClient(msgspec.Struct, rename="camel"):
+    """A connected client that lacks current contents or lists, although the server has done what it can."""
+
+    address: str
+    application: str
+    version: str
+    """Of its library. Empty for a client that polls over HTTP, like the application."""
+    namespace_id: str
+    kind: str
+    """config or naming."""
+    names: list[tuple[str, str]]
+    """Group and name of each configuration or service that it lacks. Empty if the server cannot know them."""
+    cause: str
+    """A code of docs/reference/delivery.md."""
+    text: str
+    """The cause and the remedy."""
+
+    namespace = Alias[str]("namespace_id")
+
+    @property
+    def is_trouble(self) -> bool:
+        """False if it more likely has no listeners at all."""
+        return self.cause != "maybe-not-listening"
+
+
 class Delivery(msgspec.Struct, rename="camel"):
     """The listeners of a configuration on all members of the cluster."""
 
@@ -166,6 +191,8 @@ class Delivery(msgspec.Struct, rename="camel"):
     silent_member_count: int
     """Members that did not respond. Their clients are missing."""
     other_rejections: list[OtherRejection]
+    not_listening: list[StaleClient] = []
+    """Clients of the namespace that have reconnected without listening. They may have an old version."""
 
 
 class AttachedSchema(msgspec.Struct, rename="camel"):
@@ -275,3 +302,7 @@ class FoundDeliveries(msgspec.Struct, rename="camel"):
     items: list[DeliverySummary]
     silent_member_count: int
     """Members that did not respond. Their clients are missing."""
+    stale_clients: list[StaleClient] = []
+    """Only on request."""
+    unchecked_members: list[str] = []
+    """Members that have not named all their stale clients, because they have too many or an old version."""

@@ -4,7 +4,7 @@ import msgspec
 
 from nacos_core.results.access import ClientLogin
 from nacos_core.results.changes import ChangeRow
-from nacos_core.results.config import DeliverySummary
+from nacos_core.results.config import DeliverySummary, StaleClient
 from nacos_core.results.naming import TroubledService
 
 
@@ -23,8 +23,11 @@ class Overview(msgspec.Struct, rename="camel"):
     latest_changes: list[ChangeRow] = []
     ended_logins: list[ClientLogin] = []
     """Applications that are cut off until they log in again. Only those who may read everything see them."""
+    stale_clients: list[StaleClient] = []
+    """Applications that lack current contents or lists."""
 
     @property
     def is_well(self) -> bool:
         """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
-        return not (self.troubles or self.services or self.rejections or self.ended_logins or self.unknown)
+        is_stale = any(each.is_trouble for each in self.stale_clients)
+        return not (is_stale or self.troubles or self.services or self.rejections or self.ended_logins or self.unknown)

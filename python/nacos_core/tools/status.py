@@ -14,9 +14,11 @@ from nacos_core.tools.shared.remote import connected, namespace_option
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
+    from nacos_core.results.config import StaleClient
     from nacos_core.results.naming import TroubledService
     from nacos_core.tools.shared.printer import Printer
 
+_STALE_COUNT: Final = 20
 _TIMEOUT_SECONDS: Final = 30.0
 """The server waits for silent members."""
 
@@ -25,7 +27,7 @@ _TIMEOUT_SECONDS: Final = 30.0
 @namespace_option("only", default="", help="namespace id (all)")
 @connected(_TIMEOUT_SECONDS)
 def main(out: Printer, client: BlockingClient, only: str) -> int:
-    """Show what needs attention: the cluster, services, rejected configurations and open changes."""
+    """Show what needs attention: the cluster, services, applications, rejected configurations and open changes."""
     found = client.cluster.overview(namespace=only)
     out.result(out.merge(found, isWell=found.is_well))
     if found.is_well:
@@ -37,6 +39,7 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
     if found.ended_logins:
         out.heading("Applications whose login has ended", "red")
         out.text(*(f"{name_client(it)}: {it.text}" for it in found.ended_logins))
+    _print_stale(out, found.stale_clients)
     if found.services:
         out.heading("Services in trouble", "red")
         out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, found.services))
@@ -52,6 +55,25 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
             out.heading(title)
             out.table(HEADS, map(build_row, changes))
     return DONE if found.is_well else REFUSED
+
+
+def _print_stale(out: Printer, clients: list[StaleClient]) -> None:
+    """Print a table for each cause, and its remedy once."""
+    for text in sorted({each.text for each in clients}):
+        same = [each for each in clients if each.text == text]
+        if same[0].is_trouble:
+            out.heading("Stale applications", "red")
+        else:
+            out.heading("Applications that may be stale")
+        out.table(("APPLICATION", "CLIENT", "VERSION", "NAMESPACE", "LACKS"), map(_describe_stale, same[:_STALE_COUNT]))
+        if len(same) > _STALE_COUNT:
+            out.text(f"and {len(same) - _STALE_COUNT} more, which --json lists")
+        out.text(f"Each {text}.")
+
+
+def _describe_stale(it: StaleClient) -> tuple[str, ...]:
+    names = ", ".join(_name(*each) for each in it.names) or "unknown"
+    return it.application, it.address, it.version, it.namespace_id, names
 
 
 def _describe_service(it: TroubledService) -> tuple[str, ...]:

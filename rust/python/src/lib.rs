@@ -23,6 +23,7 @@ mod publications;
 mod pushes;
 mod quotas;
 mod reactor;
+mod reminders;
 mod retention;
 mod runs;
 mod search;

@@ -56,7 +56,10 @@ async def _add_services(remote: Remote, namespace: str, overview: Overview) -> N
 
 async def _add_rejections(remote: Remote, namespace: str, overview: Overview) -> None:
     path = "/nacos/v3/console/cs/config/delivery/list"
-    found = await remote.get(path, FoundDeliveries, namespaceId=namespace or "*", behind=True)
+    found = await remote.get(path, FoundDeliveries, namespaceId=namespace or "*", behind=True, staleClients=True)
+    overview.stale_clients = found.stale_clients
+    for member in found.unchecked_members:
+        overview.unknown.append(f"stale applications: {member} has too many to name, or a version before 0.7.0")
     overview.rejections = [each for each in found.items if each.rejected_count]
     if found.silent_member_count:
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")

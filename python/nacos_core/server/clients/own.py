@@ -12,6 +12,7 @@ from nacos_core.consensus.membership.topics import JsonAnswer, NoWords, Topic
 from nacos_core.server.clients import delivery
 from nacos_core.server.clients.config_queries import ClientConfigQueries
 from nacos_core.server.clients.details import describe_client, describe_own_registrations, list_connected
+from nacos_core.server.clients.stale import STALE_CLIENTS, find_stale
 from nacos_core.server.samples import AddressLoad, Samples
 
 if TYPE_CHECKING:
@@ -55,6 +56,7 @@ class OwnClients:
         queries.answer(topics.LISTENERS, self.list_listeners)
         queries.answer(topics.DELIVERIES, self._list_deliveries)
         queries.answer(topics.LISTENER_COUNTS, self._count_listeners)
+        queries.answer(STALE_CLIENTS, lambda namespace: find_stale(hub, self._pushes, namespace))
         queries.answer(topics.LISTENED_CONFIGS, self.list_listened)
         queries.answer(topics.HELD_CONFIGS, self.list_held)
 

@@ -24,8 +24,14 @@ _PAUSE_SECONDS: Final = 1.0
 _logger = logging.getLogger(__name__)
 
 
-async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: Callable[[], None]) -> None:
-    """Run until cancelled."""
+async def run_detection(
+    *,
+    hub: "Hub",
+    wall_clock: "WallClock",
+    process_events: Callable[[], None],
+    on_scan: Callable[[], None] = lambda: None,
+) -> None:
+    """Run until cancelled. ``on_scan`` lets further checks of clients share the timer."""
     probed: dict[int, float] = {}
     while True:
         wait_seconds = DETECTION_INTERVAL_SECONDS
@@ -36,6 +42,7 @@ async def run_detection(*, hub: "Hub", wall_clock: "WallClock", process_events: 
         if trio.current_time() > due_at + _PAUSE_SECONDS:
             probed = {}
         probed = detect(hub, probed, wall_clock(), trio.current_time())
+        on_scan()
         process_events()
 
 

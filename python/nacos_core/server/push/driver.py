@@ -13,13 +13,23 @@ from nacos_core.server.push import fuzzy, retries
 from nacos_core.server.push.fuzzy_driver import FuzzyPushes
 from nacos_core.server.push.long_poll import LongPolls
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
+from nacos_core.server.push.reminders import Reminders
 from nacos_core.server.push.schedule import SERVICES_AT_ONCE_COUNT, PushSchedule
 from nacos_core.server.push.tracker import PushTracker
 from nacos_core.server.push.udp_pacing import UdpPacing
 from nacos_core.server.push.udp_subscribers import Address, Subscriber, UdpSubscribers
 
 if TYPE_CHECKING:
-    from nacos_core._core import Asker, FuzzyWatched, Hub, LongPoll, OutdatedPoll, PushAcknowledged, UdpSubscribed
+    from nacos_core._core import (
+        Asker,
+        ConnectionReady,
+        FuzzyWatched,
+        Hub,
+        LongPoll,
+        OutdatedPoll,
+        PushAcknowledged,
+        UdpSubscribed,
+    )
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.push.long_poll import WaitingRequest
     from nacos_core.server.push.udp_port import UdpPort
@@ -89,6 +99,8 @@ class Pushes:
         """When to send the first pushes of new subscribers. Their response has the list, but the Java client
         ignores it when it subscribes again after a reconnection."""
         self._retry_at = inf
+        self._reminders = Reminders(hub)
+        self.reconnections = self._reminders.reconnections
         self._metrics = {True: PushMetrics(), False: PushMetrics()}
         """Of services, and of configurations."""
         self._service_watches = FuzzyPushes(hub, fuzzy.SERVICES, _tracker(retries.SERVICES), _tracker(retries.SERVICES))
@@ -155,6 +167,10 @@ class Pushes:
         """Return whether changes of services are pushed."""
         return self._is_enabled()
 
+    def now_ms(self) -> int:
+        """Return the time by which the core dates messages."""
+        return self._wall_clock()
+
     def push_again(self, key: Key) -> bool:
         """Push a service to all its subscribers, as if it had changed. Return False if pushes are off."""
         if not self._is_enabled():
@@ -219,8 +235,28 @@ class Pushes:
         self._retry_at = min(self._retry_at, trio.current_time() + seconds)
         self._wake_by(self._retry_at)
 
+    def note_connection(self, event: "ConnectionReady") -> None:
+        """Watch whether the client of a new connection listens again."""
+        if self.reconnections.note_connection(event, trio.current_time()):
+            self._remind_soon()
+
+    def check_listeners(self) -> None:
+        """Find listeners that are behind without a change, such as new ones. The caller repeats this periodically."""
+        if self._reminders.scan_at == inf:
+            self._remind(trio.current_time(), self._wall_clock())
+            self._wake_by(min(self._reminders.scan_at, self._retry_at))
+
+    def _remind_soon(self) -> None:
+        self._reminders.scan_soon(trio.current_time())
+        self._wake_by(self._reminders.scan_at)
+
+    def _remind(self, now: float, now_ms: int) -> None:
+        if self._reminders.scan(now, now_ms):
+            self._await_acknowledgements(retries.CONFIGS, now)
+
     def drop_connection(self, connection: int) -> None:
         """Stop all notifications to a closed connection."""
+        self.reconnections.drop_connection(connection)
         self._long_polls.drop_connection(connection)
         self._service_watches.drop_connection(connection)
         self._config_watches.drop_connection(connection)
@@ -230,7 +266,9 @@ class Pushes:
         if self._observer is not None:
             self._observer.push_acknowledged(event.connection, event.request_id, succeeded=event.succeeded)
         answer, now = (event.connection, event.request_id, event.succeeded), trio.current_time()
-        if not self._hub.connections.acknowledge_push(*answer, self._wall_clock()):
+        if self.reconnections.record_response(event.connection, event.request_id):
+            self._remind_soon()
+        elif not self._hub.connections.acknowledge_push(*answer, self._wall_clock()):
             _ = self._service_watches.record_response(*answer, now) or self._config_watches.record_response(
                 *answer, now
             )
@@ -305,6 +343,9 @@ class Pushes:
 
     def _notify(self, grays: list[Key], contents: list[Key]) -> None:
         keys = grays + contents
+        # A starting node applies its whole log, which is no news.
+        if self._is_serving() and self.reconnections.note_changes(keys, trio.current_time()):
+            self._remind_soon()
         if self._watchers:
             for key in contents:
                 self._notify_watchers("config", key)
@@ -314,16 +355,14 @@ class Pushes:
         if listened := self._hub.configs.select_listened(keys):
             now, now_ms, gray_keys = trio.current_time(), self._wall_clock(), set(grays)
             for key in listened:
+                self._reminders.await_reports(key, now)
                 self._notify_listeners(key, now, now_ms)
                 if key not in gray_keys:
                     self._config_watches.notify_watchers(key, now)
             self._has_new_deadlines = True
 
     def remind_listeners(self, key: Key) -> None:
-        """Notify the listeners again that have not reported their current version.
-
-        The official Python client loads a change at once, but reports it only after minutes or the next notification.
-        """
+        """Notify the listeners again that have not reported their current version, ahead of their next reminder."""
         if not any(key in grays or key in contents for _, grays, contents in self._changed_configs):
             self._answer_long_polls(key)
             self._notify_listeners(key, trio.current_time(), self._wall_clock())
@@ -430,6 +469,7 @@ class Pushes:
         if kind == "naming":
             self.push_again(key)
         else:
+            self._reminders.await_reports(key, trio.current_time())
             self.remind_listeners(key)
         (self._service_watches if kind == "naming" else self._config_watches).notify_watchers(key, trio.current_time())
         self._has_new_deadlines = True
@@ -458,6 +498,7 @@ class Pushes:
             self._schedule.next_deadline(),
             self._new_subscribers_at,
             self._retry_at,
+            self._reminders.scan_at,
             self._long_polls.next_deadline(),
             self._udp.next_deadline(),
             self._udp_pacing.next_deadline(),
@@ -473,6 +514,8 @@ class Pushes:
         if self._retry_at <= now:
             next_ms = self._hub.connections.retry_pushes(now_ms, services=retries.SERVICES, configs=retries.CONFIGS)
             self._retry_at = inf if next_ms is None else now + max((next_ms - now_ms) / 1000, _RETRY_SCAN_SECONDS)
+        if self._reminders.scan_at <= now:
+            self._remind(now, now_ms)
         self._service_watches.send_due(now)
         self._config_watches.send_due(now)
         for request in self._long_polls.take_expired(now):

@@ -75,6 +75,13 @@ class OutdatedPolls:
             if key is None or client[0] == key:
                 yield from ((*client, md5) for md5, polls in versions.items() if polls.is_behind(now))
 
+    def find_stuck(self, now: float, seconds: float) -> Iterator[tuple[Key, str, str | None, str]]:
+        """Yield the same for the clients that have repeated their outdated poll for ``seconds``, and still do."""
+        for client, versions in self._clients.items():
+            for md5, polls in versions.items():
+                if polls.last_at - polls.first_at >= seconds > now - polls.last_at and not polls.is_followed:
+                    yield *client, md5
+
     def _forget_oldest(self, now: float) -> None:
         while self._clients:
             last_at = max(each.last_at for each in next(iter(self._clients.values())).values())

@@ -35,6 +35,8 @@ def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
         out.text(", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state]))
     if not found.clients:
         out.note(f"no client listens to {data_id} of group {group}")
+    for each in found.not_listening:
+        out.note(f"not counted: {each.application} at {each.address} {each.text}")
     if counts["received"]:
         out.note("received means that the client has not reported whether it uses the version")
     if found.silent_member_count:

@@ -1,6 +1,6 @@
 //! Config listeners: which connections listen to which keys.
 
-use super::{ClientContext, ConfigKey, Configs, KeyParts, Labels, Rule};
+use super::{ClientContext, ConfigKey, Configs, KeyParts, Labels, Lag, Rule};
 use crate::registry::links::id;
 use crate::registry::same_text;
 use serde::Serialize;
@@ -33,11 +33,11 @@ pub struct ListenerCount<'a> {
 #[derive(Debug)]
 pub(super) struct Listener {
     /// Namespace exactly as this listener sent it, because pushes must repeat it (protocol/grpc.md section 4).
-    tenant: Box<str>,
+    pub(super) tenant: Box<str>,
     /// Last md5 that the client reported; empty if it has no config.
-    md5: Box<str>,
+    pub(super) md5: Box<str>,
     /// The client was notified of a change since it reported the md5, so its current version is unknown.
-    is_md5_stale: bool,
+    pub(super) is_md5_stale: bool,
 }
 
 /// A connection with listeners, and the client attributes that select its version of a config.
@@ -54,7 +54,7 @@ impl ListeningConnection {
         Self { connection, ip: client.ip.into(), tag: client.tag.map(Box::from), labels: client.labels.map(Arc::clone) }
     }
 
-    fn client_context(&self) -> ClientContext<'_> {
+    pub(super) fn client_context(&self) -> ClientContext<'_> {
         ClientContext { ip: &self.ip, tag: self.tag.as_deref(), labels: self.labels.as_ref() }
     }
 
@@ -83,12 +83,17 @@ impl Configs {
         let owner = *self.connection_index.entry(connection).or_insert_with(make);
         connections[owner as usize].update(client);
         let is_outdated = !same_text(md5, self.entries[subject].md5_for(client));
-        match self.listeners.find(owner, subject) {
-            Some(link) => self.listeners.value_mut(link).update(tenant_as_sent, md5, is_outdated),
+        let (link, is_new_md5) = match self.listeners.find(owner, subject) {
+            Some(link) => (link, self.listeners.value_mut(link).update(tenant_as_sent, md5, is_outdated)),
             None => {
                 let listener = Listener { tenant: tenant_as_sent.into(), md5: md5.into(), is_md5_stale: is_outdated };
-                self.listeners.insert(owner, subject, listener);
+                (self.listeners.insert(owner, subject, listener), true)
             }
+        };
+        if !is_outdated {
+            self.lags.remove(&link);
+        } else if is_new_md5 {
+            self.lags.insert(link, Lag::default());
         }
         is_outdated
     }
@@ -96,6 +101,7 @@ impl Configs {
     /// Remove a listener. Return false if there was none.
     pub fn unlisten(&mut self, connection: u64, key: KeyParts<'_>) -> bool {
         let Some(link) = self.find_listener(connection, key) else { return false };
+        self.lags.remove(&link);
         let removed = self.listeners.remove(link);
         self.remove_if_unused(removed.subject);
         self.remove_connection_if_unused(removed.owner);
@@ -107,6 +113,7 @@ impl Configs {
         let Some(owner) = self.connection_index.get(&connection).copied() else { return 0 };
         let links = self.listeners.of_owner(owner).collect::<Vec<_>>();
         for link in &links {
+            self.lags.remove(link);
             let subject = self.listeners.remove(*link).subject;
             self.remove_if_unused(subject);
         }
@@ -213,7 +220,7 @@ impl Configs {
         self.connection_index.get(&connection).map_or(0, |owner| self.listeners.count_of_owner(*owner))
     }
 
-    fn find_listener(&self, connection: u64, key: KeyParts<'_>) -> Option<u32> {
+    pub(super) fn find_listener(&self, connection: u64, key: KeyParts<'_>) -> Option<u32> {
         self.listeners.find(*self.connection_index.get(&connection)?, self.find(key)?)
     }
 
@@ -234,20 +241,22 @@ impl Configs {
 }
 
 impl Listener {
-    /// Update the listener. Clients repeat the same data often, so only changed texts are copied.
-    fn update(&mut self, tenant: &str, md5: &str, is_md5_stale: bool) {
+    /// Update the listener, and return whether its md5 is new. Clients often repeat their texts, so only changes are copied.
+    fn update(&mut self, tenant: &str, md5: &str, is_md5_stale: bool) -> bool {
         self.is_md5_stale = is_md5_stale;
         if !same_text(&self.tenant, tenant) {
             self.tenant = tenant.into();
         }
-        if !same_text(&self.md5, md5) {
+        let is_new_md5 = !same_text(&self.md5, md5);
+        if is_new_md5 {
             self.md5 = md5.into();
         }
+        is_new_md5
     }
 }
 
 impl super::Entry {
-    fn md5_for(&self, client: &ClientContext<'_>) -> &str {
+    pub(super) fn md5_for(&self, client: &ClientContext<'_>) -> &str {
         self.select_for(false, || *client).map_or("", |selected| selected.config.md5())
     }
 }

@@ -5,6 +5,7 @@ mod eviction;
 mod finished;
 mod gray;
 mod history;
+mod lags;
 mod listeners;
 mod model;
 mod packing;
@@ -45,6 +46,7 @@ use foldhash::fast::FixedState;
 use gray::Grays;
 use hashbrown::{HashMap, HashTable};
 use history::{Events, History};
+use lags::Lag;
 use listeners::{Listener, ListeningConnection};
 use pages::Pages;
 use quota::{Counts, Quotas};
@@ -93,6 +95,8 @@ pub struct Configs {
     connection_index: HashMap<u64, u32, FixedState>,
     /// Links from connections (owners) to entries (subjects).
     listeners: Links<Listener>,
+    /// By link: the listeners whose report of the current version is missing.
+    lags: BTreeMap<u32, Lag>,
     /// Fuzzy watches. Their scans continue after the last scanned key.
     watches: Watches<ConfigKey>,
     /// Keys with changes that are hidden from listeners, with the log index of the last change.
@@ -117,6 +121,7 @@ impl Configs {
             connections: Slab::new(),
             connection_index: HashMap::default(),
             listeners: Links::default(),
+            lags: BTreeMap::new(),
             watches: Watches::default(),
             withheld: BTreeMap::new(),
             new_changes: None,

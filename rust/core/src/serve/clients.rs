@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher as _;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use super::{ConnectionId, Hub, LOCAL_SLOT};
@@ -44,6 +44,8 @@ pub struct Client {
     pub(super) labels: Arc<Labels>,
     /// Time of its last message.
     pub(super) last_active_ms: AtomicU64,
+    /// Whether it has sent a request beside the checks of its connection.
+    pub(super) has_asked: AtomicBool,
     /// The first service in which it has registered an instance. It names the client, also after a deregistration.
     pub(super) first_service: OnceLock<ResourceKey>,
     /// The application in the metadata of a Dubbo interface that it has registered. Many applications may provide that
@@ -73,6 +75,18 @@ impl Client {
     /// Return whether this is a command of an operator, whose reads of a list are no sign of a caller.
     pub(super) fn is_command(&self) -> bool {
         self.labels.get("nacos-core.command").is_some()
+    }
+
+    /// Return whether this is the official Go client. The response to any of its listeners makes it forget the
+    /// notifications for all others.
+    pub(super) fn drops_notifications(&self) -> bool {
+        self.version.starts_with("Nacos-Go-Client")
+    }
+
+    /// Return whether this is the official Rust client. It reads a config after each notification, but reports its
+    /// versions only once a minute.
+    pub(super) fn reports_by_reading(&self) -> bool {
+        self.version.starts_with("Nacos-Rust-Client")
     }
 
     /// Return this client as the cause of a change of instances.
@@ -238,6 +252,11 @@ impl Hub {
     /// Return the clients of all gRPC connections to this node that were set up.
     pub fn clients(&self) -> impl ExactSizeIterator<Item = &Client> {
         self.state.stores.clients.all.values().map(|client| &**client)
+    }
+
+    /// Return whether a client has sent a request beside the checks of its connection.
+    pub fn has_asked(&self, connection: ConnectionId) -> bool {
+        self.client_of(connection).is_some_and(|client| client.has_asked.load(Ordering::Relaxed))
     }
 
     /// Return the summary of a client, or `None` if the id is unknown.

@@ -20,6 +20,7 @@ fn hub_without(retired: Vec<(String, String)>, require_tokens: bool) -> Hub {
         udp_push: true,
         retired,
         allowed_origins: Vec::new(),
+        is_loopback_only: false,
         context_path: Default::default(),
         shows_traffic: false,
     });
@@ -295,6 +296,7 @@ fn error_before_set_up(kind: &str) -> String {
         last_active_ms: Default::default(),
         first_service: std::sync::OnceLock::new(),
         dubbo_application: std::sync::OnceLock::new(),
+        has_asked: false.into(),
         request_app: std::sync::OnceLock::new(),
     };
     let message = crate::grpc::payload::encode(kind, b"{}");

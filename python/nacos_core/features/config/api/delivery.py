@@ -2,6 +2,8 @@
 
 from typing import Final
 
+import trio
+
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.consensus.membership.client_topics import DELIVERIES, PlannedDelivery
@@ -17,9 +19,11 @@ from nacos_core.results.config import (
     HeldVersion,
     ListeningClient,
     OtherRejection,
+    StaleClient,
 )
-from nacos_core.server.authorization import ANY, may
+from nacos_core.server.authorization import ANY, may, may_enter
 from nacos_core.server.call import Call
+from nacos_core.server.clients.stale import STALE_CLIENTS
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, flag, text
 
@@ -47,7 +51,10 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
     planned = asked.planned or asked.planned_tagv2
     rule = (planned.kind, planned.rule) if planned else ("", "")
     context = call.context
-    listeners = await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*asked.key, *rule))
+    stale = _StaleClients()
+    async with trio.open_nursery() as nursery:  # each question waits for silent members
+        nursery.start_soon(stale.collect, call, asked.key[0])
+        listeners = await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*asked.key, *rule))
     clients = listeners.joined()
     reports = await context.cluster_query.ask_all(REPORTS, asked.key)
     rest = await context.background.run_in_thread(lambda: join_reports(clients, reports.joined()))
@@ -61,7 +68,35 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
         if each.md5 in served
     ]
     held = sorted(versions.held.values(), key=lambda each: -(each.published or 0))
-    return Delivery(versions.exists, clients, held, max(len(listeners.silent), len(reports.silent)), rejections)
+    not_listening = [each for each in stale.clients if each.kind == "config" and not each.names]
+    silent_count = max(len(listeners.silent), len(reports.silent))
+    return Delivery(versions.exists, clients, held, silent_count, rejections, not_listening)
+
+
+class _StaleClients:
+    """The stale clients of all members, as far as the user may read what they lack."""
+
+    def __init__(self) -> None:
+        self.clients: list[StaleClient] = []
+        self.unchecked_members: list[str] = []
+
+    async def collect(self, call: Call, namespace: str) -> None:
+        """Ask all members."""
+        context = call.context
+
+        def add(client: StaleClient) -> None:
+            kind, place = client.kind, client.namespace_id
+            readable = [each for each in client.names if may(context, call.request, "r", kind, (place, *each))]
+            if readable or (not client.names and may_enter(context, call.request, place)):
+                client.names = readable
+                self.clients.append(client)
+
+        answers = await context.cluster_query.ask_all(STALE_CLIENTS, namespace)
+        self.unchecked_members = [each for each in answers.missing if each not in answers.silent]
+        for address, answer in answers.by_address.items():
+            await context.background.for_each(answer.clients, add)
+            if not answer.is_complete:
+                self.unchecked_members.append(address)
 
 
 class _Versions:
@@ -126,6 +161,7 @@ class FindDeliveries(Parameters):
     name: str = text("dataId", "Part of the data id.", strip=True)
     group: str = text("groupName", "Part of the group.", strip=True)
     is_behind: bool = flag("behind", "Only configurations with clients that are behind or have rejected a version.")
+    has_clients: bool = flag("staleClients", "Also name the clients that lack current contents or lists.")
 
 
 @endpoint(GET("/nacos/v3/console/cs/config/delivery/list"), access="identity", response=FoundDeliveries)
@@ -136,6 +172,9 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     if namespace:
         check_key(namespace, "", "")
     context = call.context
+    stale = _StaleClients()
+    if asked.has_clients:  # first, because the count notifies them again, and an open push would change their cause
+        await stale.collect(call, namespace)
     found, silent_count = await count_receivers(namespace, context.cluster_query, context.background.for_each)
     matches: list[DeliverySummary] = []
 
@@ -165,4 +204,4 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
         config = call.context.hub.configs.get(*key)
         if config is not None:
             each.exists, each.modify_time = True, config.last_modified_ms
-    return FoundDeliveries(len(matches), shown, silent_count)
+    return FoundDeliveries(len(matches), shown, silent_count, stale.clients, stale.unchecked_members)

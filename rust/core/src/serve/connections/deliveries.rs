@@ -169,6 +169,16 @@ impl Deliveries {
         receiver.kind == Kind::Config && self.holds.contains_key(&receiver.connection)
     }
 
+    /// Return whether a push to a receiver is queued, or waits for its acknowledgement.
+    pub fn is_open(&self, receiver: &Receiver) -> bool {
+        self.find(receiver).1.is_some()
+    }
+
+    /// Return the receivers that have failed to acknowledge their open push.
+    pub fn failed(&self) -> impl Iterator<Item = &Receiver> {
+        self.all.iter().filter(|(_, each)| each.failures_count > 0).map(|(_, each)| &each.receiver)
+    }
+
     /// Return the hash of a receiver, and the slot of its delivery.
     fn find(&self, receiver: &Receiver) -> (u64, Option<usize>) {
         let hash = self.hasher.hash_one(receiver.identity());

@@ -59,6 +59,7 @@ impl GrpcConnection {
                 last_active_ms: AtomicU64::new(now_ms),
                 first_service: OnceLock::new(),
                 dubbo_application: OnceLock::new(),
+                has_asked: false.into(),
                 request_app: OnceLock::new(),
             }),
             stream: None,
@@ -216,6 +217,7 @@ impl GrpcConnection {
             last_active_ms: AtomicU64::new(state.now_ms),
             first_service: OnceLock::new(),
             dubbo_application: OnceLock::new(),
+            has_asked: false.into(),
             request_app: OnceLock::new(),
         });
         state.stores.write().clients.add(Arc::clone(&self.client));

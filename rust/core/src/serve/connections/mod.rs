@@ -12,6 +12,7 @@ mod limits_tests;
 pub(super) mod load;
 pub(super) mod push;
 mod receipts;
+mod reminders;
 mod replies;
 mod timeouts;
 pub(super) mod traffic;

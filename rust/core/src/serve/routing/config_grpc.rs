@@ -1,6 +1,8 @@
 //! Config requests over gRPC that the core answers (protocol/grpc.md section 4). Queries for a missing config are
 //! delegated to Python, which also checks the names.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 
 use super::config_http::{namespace, retain_readable};
@@ -10,7 +12,7 @@ use super::text::Text;
 use crate::configs::{ClientContext, Gray, KeyParts, SelectedConfig};
 use crate::limits;
 use crate::serve::rights::{Action, Kind, Resource};
-use crate::serve::{Budget, State};
+use crate::serve::{Budget, ConnectionId, State};
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -122,6 +124,11 @@ pub(crate) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     } else {
         body.extend_from_slice(b",\"success\":false}");
     }
+    let connection = call.client.connection;
+    if call.client.reports_by_reading() && state.stores.configs.listener_tenant(connection, key).is_some() {
+        let md5 = config.md5().to_owned();
+        state.stores.write_quietly().configs.note_read(connection, key, &md5);
+    }
     Some(Outcome::Response("ConfigQueryResponse"))
 }
 
@@ -154,9 +161,8 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"changedConfigs\":[");
     let client = call.client_context();
-    let mut is_first = true;
     for context in &contexts {
-        let key @ (_, group, data_id) = context.key();
+        let key = context.key();
         // Repeat the tenant exactly as sent, but never omit it: the Rust client needs a string.
         let tenant = context.tenant.as_deref().unwrap_or("");
         let md5 = context.md5.as_deref().unwrap_or("");
@@ -166,20 +172,35 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
             state.stores.write().unlisten(call.client, key, state.now_ms);
             state.stores.configs.md5_for(key, || client) != md5
         };
-        if !changed || state.stores.configs.is_withheld(key) {
-            continue;
+        if changed && !state.stores.configs.is_withheld(key) {
+            write_changed(&mut state.body, key, tenant);
         }
-        let body = &mut state.body;
-        body.extend_from_slice(if is_first { b"{\"group\":" } else { b",{\"group\":" });
-        is_first = false;
-        json_string(body, group);
-        body.extend_from_slice(b",\"dataId\":");
-        json_string(body, data_id);
-        body.extend_from_slice(b",\"tenant\":");
-        json_string(body, tenant);
-        body.push(b'}');
+    }
+    if request.listen && call.client.drops_notifications() {
+        write_other_changes(state, connection, &contexts);
     }
     state.body.push(b']');
     close_ok(&mut state.body);
     Outcome::Response(RESPONSE)
+}
+
+/// Add the changed configs that a connection listens to, but has not asked for. Its client then loads them too.
+fn write_other_changes(state: &mut State, connection: ConnectionId, asked: &[ListenContext<'_>]) {
+    let (stores, asked) = (&*state.stores, asked.iter().map(ListenContext::key).collect::<BTreeSet<_>>());
+    for (key, tenant) in stores.configs.outdated_keys(connection).filter(|(key, _)| !asked.contains(key)) {
+        if !stores.configs.is_withheld(key) && stores.may_read(connection, Resource { kind: Kind::Config, key }) {
+            write_changed(&mut state.body, key, tenant);
+        }
+    }
+}
+
+/// Append an item to the open list `changedConfigs`.
+fn write_changed(body: &mut Vec<u8>, (_, group, data_id): KeyParts<'_>, tenant: &str) {
+    body.extend_from_slice(if body.ends_with(b"[") { b"{\"group\":" } else { b",{\"group\":" });
+    json_string(body, group);
+    body.extend_from_slice(b",\"dataId\":");
+    json_string(body, data_id);
+    body.extend_from_slice(b",\"tenant\":");
+    json_string(body, tenant);
+    body.push(b'}');
 }

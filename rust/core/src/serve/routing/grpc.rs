@@ -1,6 +1,7 @@
 //! The gRPC router. It answers each unary request or delegates it to Python (protocol/grpc.md sections 1 to 3).
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -139,6 +140,7 @@ pub(crate) fn route(
     if payload.kind == "HealthCheckRequest" {
         return health_check(state, &call);
     }
+    client.has_asked.store(true, Ordering::Relaxed);
     // A fuzzy watch is routed again for each slice of its scan.
     if state.has_request_limits()
         && (is_new || !payload.kind.ends_with("FuzzyWatchRequest"))

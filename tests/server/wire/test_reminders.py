@@ -1,0 +1,227 @@
+"""Listeners that stay behind are reminded, clients that do not listen again are woken, and the rest is named."""
+
+from __future__ import annotations
+
+import hashlib
+from contextlib import ExitStack
+
+import pytest
+
+import nacos_core
+from nacos_core.server.push import reconnections, reminders
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.node_thread import NodeThread
+from support.wire import phrases
+from support.wire.client import GrpcConnection, call_http
+
+GO, OLD_GO = "Nacos-Go-Client:v2.3.5", "Nacos-Go-Client:v2.2.7"
+JAVA, RUST, PYTHON = "Nacos-Java-Client:v3.1.1", "Nacos-Rust-Client:0.8.3", "Nacos-Python-Client:v3.2.0"
+
+
+class Site:
+    """A node on which the configurations a and b have had the content "old" for a minute."""
+
+    def __init__(self, node, stack, accounts=None):
+        self.node, self.accounts, self._stack = node, accounts, stack
+        self._headers = {"accessToken": accounts.token} if accounts else {}
+        self.publish("a", "b", content="old")
+        node.advance(seconds=60)
+
+    def publish(self, *names, content="new", **headers):
+        for name in names:
+            form = {"dataId": name, "group": phrases.GROUP, "content": content}
+            answer = call_http(self.node.port, "POST", phrases.V1_CONFIG, form=form, headers=self._headers | headers)
+            assert answer.text == "true"
+
+    def connect(self, version, module="config"):
+        client = self._stack.enter_context(GrpcConnection(self.node.grpc_port))
+        client.set_up(version=version, labels={"module": module, "AppName": "shop"})
+        return client
+
+    def hear(self, client, seconds):
+        """Let time pass, and return the names in the notifications, which the client acknowledges."""
+        for _ in range(round(seconds / reminders.SCAN_SECONDS)):
+            self.node.advance(seconds=reminders.SCAN_SECONDS)
+            client.call("HealthCheckRequest", {})  # its response follows the pushes
+            client.call("HealthCheckRequest", {})  # and this request follows their acknowledgements
+        pushes, client.pushes = client.pushes, []
+        return [each.body["dataId"] for each in pushes if each.kind == "ConfigChangeNotifyRequest"]
+
+    def open_client(self, user="nacos"):
+        password = ADMINISTRATOR_PASSWORD if user == "nacos" else f"password of {user}"
+        return nacos_core.connect(
+            self.node.address, **({"username": user, "password": password} if self.accounts else {})
+        )
+
+    def named(self, user="nacos"):
+        with self.open_client(user) as client:
+            found = client.cluster.overview()
+        assert found.is_well == all(each.cause == "maybe-not-listening" for each in found.stale_clients), found
+        return [(each.cause, *(name for _, name in each.names)) for each in found.stale_clients]
+
+
+def listen(client, token="", **contents):
+    """Report contents, and return the names that have changed."""
+    md5s = [(name, text and hashlib.md5(text.encode()).hexdigest()) for name, text in contents.items()]
+    answer = client.call("ConfigBatchListenRequest", phrases.listen(*md5s), {"accessToken": token} if token else {})
+    return [each["dataId"] for each in answer.body["changedConfigs"]]
+
+
+@pytest.fixture
+def site(new_node):
+    with ExitStack() as stack:
+        yield Site(new_node, stack)
+
+
+@pytest.fixture
+def locked(tmp_path):
+    with NodeThread(tmp_path, "--auth", "on", admin_password=ADMINISTRATOR_PASSWORD) as node, ExitStack() as stack:
+        yield Site(node, stack, Accounts(node.port))
+
+
+def test_listener_is_reminded_until_it_reports(site):
+    listen(client := site.connect(GO), a="old")
+    site.publish("a")
+    assert site.hear(client, 1.25) == ["a", "a"]
+    listen(client, a="new")
+    assert site.hear(client, 10) == site.named() == []
+
+
+def test_reminders_slow_down_and_end_and_the_client_is_named(site):
+    listen(client := site.connect(JAVA), a="old", b="old")
+    site.publish("a")
+    assert [len(site.hear(client, seconds)) for seconds in (10, 10, 20, 30, 80)] == [5, 1, 1, 1, 0]
+    assert site.named() == [("not-loading", "a")]
+    site.hear(client, 1)
+    site.publish("a", content="newer")
+    assert site.hear(client, 1.25) == ["a", "a"], "the next change has its own reminders"
+
+
+def test_listener_that_begins_behind_is_reminded(site):
+    site.hear(client := site.connect("any client"), 5)
+    assert listen(client, a="older") == ["a"]
+    assert site.hear(client, 4.5)[0] == "a"
+
+
+def test_reminders_share_the_budget_of_the_node(site, monkeypatch):
+    monkeypatch.setattr(reminders, "REMINDERS_PER_SECOND", 8)
+    names = [f"file-{number}" for number in range(20)]
+    listen(client := site.connect("any client"), **dict.fromkeys(names, ""))
+    site.publish(*names)
+    assert len(site.hear(client, 0.25)) == 20
+    heard = site.hear(client, 4)
+    assert len(heard) <= 32
+    assert set(heard[:20]) == set(names), "each gets its first reminder before any gets its second"
+
+
+def test_gray_release_for_others_causes_no_reminder(site):
+    listen(client := site.connect(JAVA), a="old")
+    site.publish("a", betaIps="10.0.0.9")
+    assert site.hear(client, 10) == site.named() == []
+
+
+def test_listener_without_its_right_is_named_and_not_reminded(locked):
+    token = locked.accounts.add("ann", public="r")
+    listen(client := locked.connect(GO), token, a="old", b="old")
+    locked.accounts.permit("ann", "public:DEFAULT_GROUP:config/b", "r")
+    locked.accounts.forbid("ann", "public:*:*", "r")
+    locked.publish("a")
+    assert locked.hear(client, 10) == listen(client, token, b="old") == []
+    assert (locked.named(), locked.named("ann")) == ([("not-permitted", "a")], [])
+
+
+@pytest.mark.parametrize(("version", "changed"), [(GO, ["a", "b"]), (JAVA, ["a"])])
+def test_only_go_learns_of_changes_that_it_has_not_asked_for(site, version, changed):
+    listen(client := site.connect(version), a="old", b="old", absent="")
+    site.publish("a", "b")
+    assert listen(client, a="old") == changed
+
+
+@pytest.mark.parametrize(("version", "name", "heard"), [(RUST, "a", []), (RUST, "c", ["c"]), (GO, "a", ["a"])])
+def test_read_is_a_report_only_for_a_later_content_in_rust(site, version, name, heard):
+    listen(client := site.connect(version), a="old", b="old", c="")
+    site.publish(name)
+    assert site.hear(client, 0.25) == [name]
+    client.call("ConfigQueryRequest", phrases.config(name))
+    assert site.hear(client, 1) == heard
+
+
+@pytest.mark.parametrize(("version", "named"), [(JAVA, [("not-answering", "a")]), (GO, [])])
+def test_missing_acknowledgement_is_named_unless_go_has_cancelled(site, version, named):
+    listen(client := site.connect(version), a="old", b="old")
+    client.acknowledges = False
+    site.publish("a")
+    site.hear(client, 10)
+    assert site.named() == named
+
+
+def test_subscriber_that_acknowledges_no_list_is_named(site):
+    (client := site.connect(JAVA, "naming")).acknowledges = False
+    client.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+    site.hear(client, 10)
+    assert site.named() == [("not-answering", "orders")]
+
+
+def test_poll_that_keeps_its_old_version_is_named(site):
+    form, headers = phrases.listening(("a", phrases.GROUP, "0" * 32)), {"Long-Pulling-Timeout": "30000"}
+    for _ in range(4):
+        assert site.named() == []
+        call_http(site.node.port, "POST", f"{phrases.V1_CONFIG}/listener", form=form, headers=headers)
+        site.node.advance(seconds=3)
+    assert site.named() == [("not-loading", "a")]
+
+
+def test_old_go_is_woken_and_reminded_of_what_it_acknowledges(site):
+    client = site.connect(OLD_GO)
+    assert sorted(site.hear(client, 3)) == ["a", "a", "b", "b"]
+    listen(client, a="old", b="old")
+    assert site.hear(client, 10) == site.named() == []
+
+
+def test_rust_hears_of_all_changes_until_its_own_timer(site):
+    assert site.hear(client := site.connect(RUST), 3) == ["a", "b"]
+    site.publish("b")
+    assert site.hear(client, 65) == ["b"]
+    site.publish("a")
+    assert site.hear(client, 1) == []
+
+
+@pytest.mark.parametrize(("contents", "heard"), [({"a": "new"}, ["c"]), ({"a": "new", "b": "old"}, [])])
+def test_client_with_only_the_changed_listeners_is_woken(site, contents, heard):
+    site.publish("a")
+    listen(client := site.connect(JAVA), **contents)
+    site.hear(client, 3)
+    site.publish("c")
+    assert site.hear(client, 3) == heard
+
+
+def test_new_process_that_only_reads_is_left_alone(site):
+    (client := site.connect(JAVA)).call("ConfigQueryRequest", phrases.config("a"))
+    site.publish("a")
+    assert site.hear(client, 10) == site.named() == []
+
+
+def test_client_in_a_namespace_beyond_the_limit_is_named(site, monkeypatch):
+    monkeypatch.setattr(reconnections, "WAKING_KEYS_COUNT_MAX", 1)
+    assert site.hear(site.connect(RUST), 3) == ["a"]
+    assert site.named() == [("not-listening",)]
+
+
+@pytest.mark.parametrize(("version", "cause"), [(OLD_GO, "not-listening"), (JAVA, "maybe-not-listening")])
+def test_connection_without_a_login_learns_no_name_and_is_named(locked, version, cause):
+    token, client = locked.accounts.add("ann"), locked.connect(version)
+    locked.publish("a", "b")
+    assert locked.hear(client, 10) == locked.named("ann") == []
+    assert locked.named() == [(cause,)]
+    with locked.open_client() as operator:
+        assert [each.application for each in operator.config.delivery("a").not_listening] == ["shop"]
+    locked.accounts.permit("ann", "public:DEFAULT_GROUP:config/b", "r")
+    client.call("ConfigQueryRequest", phrases.config("b"), {"accessToken": token})
+    assert set(locked.hear(client, 4)) == {"b"}
+
+
+def test_python_is_named_until_it_subscribes_again(site):
+    site.hear(client := site.connect(PYTHON, "naming"), 3)
+    assert site.named() == [("not-subscribed",)]
+    client.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+    assert site.named() == []
