@@ -25,6 +25,7 @@ PLACE = {"namespaceId": NAMESPACE, "groupName": GROUP}
 V3 = "/nacos/v3/admin"
 AI = {"namespaceId": NAMESPACE, "name": "tools", "version": "1.0.0", "status": "online"}
 NEW = [
+    ("POST", "/nacos/v3/auth/user", {"username": "a", "password": "password of a"}),
     ("POST", f"{V3}/core/namespace", {"namespaceId": NAMESPACE, "namespaceName": "Schemas"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "1"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "2", "betaIps": "10.0.0.1"}),

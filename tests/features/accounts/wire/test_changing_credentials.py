@@ -262,3 +262,9 @@ def test_status_of_an_observing_node_names_ended_logins_once_they_matter(node, c
     assert (cart.is_served(), list_ended(commands)) == (True, [])
     assert "has a new password" in commands.ok("access", "enforce", "public", "--yes")
     assert list_ended(commands) == [("cart", "shop", "password")]
+
+
+def test_removed_user_is_not_said_to_have_a_new_password(node, commands):
+    assert accepts(node, log_in(node.port, "shop", OLD), app="poller")
+    commands.ok("user", "remove", "shop")
+    assert list_ended(commands) == []

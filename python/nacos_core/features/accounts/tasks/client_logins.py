@@ -25,7 +25,8 @@ async def list_own_logins(context: Context, question: LoginQuestion) -> MemberLo
         return authenticator.accounts.judge(login, now_ms)
 
     def add(application: str, address: str, login: Login, verdict: Verdict, last_ms: int, is_active: bool) -> None:
-        if last_ms >= question.since_ms and question.wants(login, verdict):
+        is_removed = login.fingerprint and authenticator.accounts.password_hash(login.user) is None
+        if not is_removed and last_ms >= question.since_ms and question.wants(login, verdict):
             new = ClientLogin(application, login.user, is_active, verdict.has_old_password, verdict.has_old_key)
             new.cause, new.expired, new.addresses = verdict.cause or "", login.expired_ms, [address]
             row = found.setdefault((application, address, login.user, verdict), new)
