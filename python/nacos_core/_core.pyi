@@ -8,7 +8,7 @@ in by the caller.
 from collections.abc import Iterable, Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
-from typing import Protocol, TypeAlias, final, overload, type_check_only
+from typing import Literal, Protocol, TypeAlias, final, overload, type_check_only
 
 __all__ = [
     "BULK_VALUES_COUNT_MAX",
@@ -857,7 +857,7 @@ class Connections:
 
     def stragglers(
         self, namespace: str, *, since_ms: int, count_max: int
-    ) -> list[tuple[str, str, tuple[str, str, str], bool, bool]]:
+    ) -> list[tuple[str, Literal["config", "naming"], tuple[str, str, str], bool, bool]]:
         """Return the listeners that were behind at this ``elapsed_ms`` and still are, and the unresponsive subscribers.
 
         A row has the client id, the kind, the key, whether the client may read it, and whether it has acknowledged.

@@ -35,6 +35,7 @@ from nacos_core.features.rollouts.tasks import forecast
 from nacos_core.results.cluster import EncryptionStatus, MemberSecret
 from nacos_core.results.config import ListeningClient
 from nacos_core.server.clients.own import HEAVIEST_CLIENTS
+from nacos_core.server.clients.stale import STALE_CLIENTS, StaleClients
 from nacos_core.server.samples import AddressLoad
 
 KEY = ("n", "g", "x")
@@ -152,6 +153,9 @@ CASES = [
         "logins",
         (login_report.LoginQuestion("old", "u", "n", 1), '["old","u","n",1]'),
         (login_report.MemberLogins(), '{"clients":[],"is_complete":true,"is_refusing":false}'),
+    ),
+    in_json(
+        STALE_CLIENTS, "stale-clients", ("n", '"n"'), (StaleClients([], True), '{"clients":[],"is_complete":true}')
     ),
     in_json(details.TOPIC, "last-use", (None, "null"), ({"u": 1}, '{"u":1}')),
     in_json(

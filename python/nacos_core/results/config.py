@@ -165,8 +165,7 @@ class StaleClient(msgspec.Struct, rename="camel"):
     version: str
     """Of its library. Empty for a client that polls over HTTP, like the application."""
     namespace_id: str
-    kind: str
-    """config or naming."""
+    kind: Literal["config", "naming"]
     names: list[tuple[str, str]]
     """Group and name of each configuration or service that it lacks. Empty if the server cannot know them."""
     cause: str

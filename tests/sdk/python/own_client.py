@@ -23,7 +23,7 @@ class Program:
         async def follow():
             async with self.client.naming.subscribe(service, group=group) as lists:
                 async for found in lists:
-                    instances = [{"port": each.port, "healthy": each.healthy} for each in found.instances]
+                    instances = [{"port": each.port, "healthy": each.healthy} for each in found.hosts]
                     say({"event": "instances", "service": service, "group": group, "instances": instances})
 
         self.tasks.create_task(follow())

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 import trio
@@ -67,7 +67,7 @@ def find_stale(hub: "Hub", pushes: "Pushes", namespace: str) -> StaleClients:
     now, now_ms, clients = trio.current_time(), pushes.now_ms(), list[StaleClient]()
     since_ms = max(0, round((now - BEHIND_SECONDS) * 1000))
     stragglers = hub.connections.stragglers(namespace, since_ms=since_ms, count_max=STALE_COUNT_MAX)
-    names: defaultdict[tuple[str, str, str, str], list[tuple[str, str]]] = defaultdict(list)
+    names: defaultdict[tuple[str, str, Literal["config", "naming"], str], list[tuple[str, str]]] = defaultdict(list)
     for client_id, kind, key, may_read, has_acknowledged in stragglers:
         cause = _find_cause(hub, key, may_read=may_read, has_acknowledged=has_acknowledged)
         names[client_id, key[0], kind, cause].append(key[1:])

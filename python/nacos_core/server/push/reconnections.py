@@ -8,7 +8,7 @@ from collections import OrderedDict
 from collections.abc import Iterator
 from functools import cache
 from itertools import takewhile
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -35,7 +35,7 @@ class Habit(NamedTuple):
     """How some official clients treat a new connection."""
 
     versions: tuple[str, ...]
-    module: str
+    module: Literal["config", "naming"]
     repair_seconds: float
     """Their own timer repairs them within this time."""
     always_forgets: bool
