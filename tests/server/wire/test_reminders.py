@@ -38,13 +38,18 @@ class Site:
         client.set_up(version=version, labels={"module": module, "AppName": "shop"})
         return client
 
-    def hear(self, client, seconds):
-        """Let time pass, and return the names in the notifications, which the client acknowledges."""
+    def take_pushes(self, client, seconds):
+        """Let time pass, and return the pushes, which the client acknowledges."""
         for _ in range(round(seconds / reminders.SCAN_SECONDS)):
             self.node.advance(seconds=reminders.SCAN_SECONDS)
             client.call("HealthCheckRequest", {})  # its response follows the pushes
             client.call("HealthCheckRequest", {})  # and this request follows their acknowledgements
         pushes, client.pushes = client.pushes, []
+        return pushes
+
+    def hear(self, client, seconds):
+        """Let time pass, and return the names in the notifications."""
+        pushes = self.take_pushes(client, seconds)
         return [each.body["dataId"] for each in pushes if each.kind == "ConfigChangeNotifyRequest"]
 
     def open_client(self, user="nacos"):
@@ -160,6 +165,26 @@ def test_subscriber_that_acknowledges_no_list_is_named(site):
     client.call("SubscribeServiceRequest", phrases.subscribe("orders"))
     site.hear(client, 10)
     assert site.named() == [("not-answering", "orders")]
+
+
+@pytest.mark.parametrize(
+    ("version", "unanswered_s", "spellings"),
+    [(OLD_GO, 3, ["Subscribe", "Subscribe"]), (OLD_GO, 9, ["Subscriber", "Subscriber"]), (GO, 3, ["Subscriber"] * 2)],
+)
+def test_lists_keep_the_spelling_that_old_go_acknowledges(site, version, unanswered_s, spellings):
+    """Go 2.2.9 ignores the first push. A sound client of the same version has only hung, and ignores the second."""
+
+    def take_spellings(seconds):
+        return [each.kind for each in site.take_pushes(client, seconds) if each.kind.startswith("Notify")]
+
+    (client := site.connect(version, "naming")).acknowledges = False
+    client.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+    assert take_spellings(unanswered_s)[0] == "NotifySubscriberRequest"
+    client.acknowledges = True
+    retried = take_spellings(6)
+    with site.open_client() as provider:
+        provider.naming.register("orders", "10.0.0.1", 80, ephemeral=False)
+    assert retried + take_spellings(1) == [f"Notify{each}Request" for each in spellings]
 
 
 def test_poll_that_keeps_its_old_version_is_named(site):

@@ -83,6 +83,11 @@ impl Client {
         self.version.starts_with("Nacos-Go-Client")
     }
 
+    /// Return whether this may be the Go client 2.2.9. The versions 2.2.7 to 2.3.0 all report the first of them.
+    pub(super) fn may_misspell_lists(&self) -> bool {
+        &*self.version == "Nacos-Go-Client:v2.2.7"
+    }
+
     /// Return whether this is the official Rust client. It reads a config after each notification, but reports its
     /// versions only once a minute.
     pub(super) fn reports_by_reading(&self) -> bool {

@@ -8,7 +8,7 @@ use std::hash::BuildHasher;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use hashbrown::{HashMap, HashTable};
+use hashbrown::{HashMap, HashSet, HashTable};
 use slab::Slab;
 
 use super::receipts::Receipts;
@@ -23,6 +23,15 @@ use crate::serve::rights::Kind;
 pub(crate) struct Message {
     pub request_id: u64,
     pub encoded: SharedMessage,
+    pub spelling: Spelling,
+}
+
+/// The type of a pushed list. The Go client 2.2.9 ignores the right one, and reports the version of a sound client. So
+/// retries to that version alternate, and a connection keeps the spelling that it has acknowledged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Spelling {
+    Right,
+    OfGo229,
 }
 
 /// A connection and the service or config that it is notified of.
@@ -104,6 +113,8 @@ struct Delivery {
     is_outdated: bool,
     /// The last message that was sent. Its acknowledgement counts even after the timeout.
     request_id: Option<u64>,
+    /// Of that message.
+    spelling: Spelling,
     failures_count: u32,
 }
 
@@ -131,6 +142,8 @@ pub(crate) struct Deliveries {
     counts: [(PushCounts, usize); 2],
     /// Connections that get no notices of configs for now, and the time at which `find_overdue` ends that.
     holds: HashMap<ConnectionId, u64, RandomState>,
+    /// Connections that take lists only in the spelling of Go 2.2.9.
+    misspelling: HashSet<ConnectionId, RandomState>,
     pub receipts: Receipts,
 }
 
@@ -167,6 +180,21 @@ impl Deliveries {
 
     pub fn is_held(&self, receiver: &Receiver) -> bool {
         receiver.kind == Kind::Config && self.holds.contains_key(&receiver.connection)
+    }
+
+    /// Return the spelling that a receiver is known to take.
+    pub fn spelling_for(&self, receiver: &Receiver) -> Spelling {
+        let is_misspelled = receiver.kind == Kind::Naming && self.misspelling.contains(&receiver.connection);
+        if is_misspelled { Spelling::OfGo229 } else { Spelling::Right }
+    }
+
+    /// Return the other spelling than that of a list which a receiver has failed to acknowledge.
+    pub fn untried_spelling(&self, receiver: &Receiver) -> Option<Spelling> {
+        let delivery = &self.all[self.find(receiver).1?];
+        (receiver.kind == Kind::Naming && delivery.failures_count > 0).then_some(match delivery.spelling {
+            Spelling::Right => Spelling::OfGo229,
+            Spelling::OfGo229 => Spelling::Right,
+        })
     }
 
     /// Return whether a push to a receiver is queued, or waits for its acknowledgement.
@@ -219,6 +247,7 @@ impl Deliveries {
             let Some(delivery) = self.all.get_mut(slot).filter(|each| each.stage == Stage::Queued) else { continue };
             let message = delivery.next.take().expect("a queued delivery has a message");
             (delivery.stage, delivery.request_id) = (Stage::Sent { at_ms: now_ms }, Some(message.request_id));
+            delivery.spelling = message.spelling;
             self.awaited.insert((delivery.receiver.connection, message.request_id), slot);
             self.counts[delivery.receiver.kind as usize].1 += 1;
             return Some((delivery.receiver.clone(), message));
@@ -248,6 +277,9 @@ impl Deliveries {
         }
         if delivery.receiver.kind == Kind::Naming {
             self.receipts.record(&delivery.receiver.key, connection, request_id);
+            if delivery.spelling == Spelling::OfGo229 {
+                self.misspelling.insert(connection);
+            }
         }
         if delivery.next.is_some() {
             (delivery.stage, delivery.failures_count) = (Stage::Queued, 0);
@@ -283,6 +315,7 @@ impl Deliveries {
     pub fn retain(&mut self, is_open: impl Fn(ConnectionId) -> bool) {
         let closed = self.all.iter().filter(|(_, each)| !is_open(each.receiver.connection)).map(|(slot, _)| slot);
         closed.collect::<Vec<_>>().into_iter().for_each(|slot| self.end(slot));
+        self.misspelling.retain(|id| is_open(*id));
         if is_sparse(self.all.len(), self.all.capacity()) {
             self.all.shrink_to_fit();
             self.by_receiver.shrink_to_fit(|slot| self.all[*slot].hash);
@@ -348,7 +381,8 @@ impl Deliveries {
 
 impl Delivery {
     fn new(receiver: Receiver, hash: u64, stage: Stage) -> Self {
-        Self { receiver, hash, stage, next: None, is_outdated: false, request_id: None, failures_count: 0 }
+        let spelling = Spelling::Right;
+        Self { receiver, hash, stage, next: None, is_outdated: false, request_id: None, spelling, failures_count: 0 }
     }
 
     fn fail(&mut self, counts: &mut PushCounts, at_ms: u64) {

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-use super::deliveries::{Message, PushCounts, Receiver, Retries, Turn};
+use super::deliveries::{Message, PushCounts, Receiver, Retries, Spelling, Turn};
 use crate::grpc::{SharedMessage, payload};
-use crate::registry::{KeyParts, ResourceKey, View};
+use crate::registry::{ResourceKey, View};
 use crate::serve::rights::{Kind, Resource};
 use crate::serve::routing::responses::json_string;
-use crate::serve::{ConnectionId, Hub, Owner, State};
+use crate::serve::{Client, ConnectionId, Hub, Owner, State};
 use crate::{gzip, limits};
 
 /// Number of further pushes to the last connection of a round. They share its write, and their acknowledgements a read.
 const EXTRA_PUSHES_COUNT_MAX: usize = 24;
 
-/// A service or config, the cluster filter or tenant of its receivers, and whether they take compression.
-type Form = (Kind, ResourceKey, Box<str>, bool);
+/// A service or config, the cluster filter or tenant of its receivers, whether they take compression, and their spelling.
+type Form = (Kind, ResourceKey, Box<str>, bool, Spelling);
 
 /// The messages of one announcement. All hubs use the same ones. `None`: the list is too large for clients.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ impl Hub {
             self.state.deliveries.defer(receiver, self.state.now_ms);
             return None;
         }
-        let message = self.message_for(receiver, messages)?;
+        let message = self.message_for(receiver, self.state.deliveries.spelling_for(receiver), messages)?;
         self.state.deliveries.offer(receiver, Arc::clone(&message), turn);
         Some(message)
     }
@@ -146,13 +146,20 @@ impl Hub {
             if (has_backlog && variant(&self.state, receiver).is_some()) || self.must_wait(receiver) {
                 continue;
             }
-            match self.message_for(receiver, &mut messages) {
+            match self.message_for(receiver, self.spelling_of_retry(receiver), &mut messages) {
                 Some(message) => self.state.deliveries.offer(receiver, message, Turn::Retry),
                 None => self.state.deliveries.cancel(receiver),
             }
         }
         self.send_to_streams(&overdue.retries, now_ms);
         overdue.next_ms
+    }
+
+    fn spelling_of_retry(&self, receiver: &Receiver) -> Spelling {
+        let (deliveries, client) = (&self.state.deliveries, self.client_of(receiver.connection));
+        let untried = deliveries.untried_spelling(receiver).filter(|_| client.is_some_and(Client::may_misspell_lists));
+        let known = deliveries.spelling_for(receiver);
+        untried.filter(|_| known == Spelling::Right).unwrap_or(known)
     }
 
     /// Hold back the notices of configs for a connection. The first `retry_pushes` from `until_ms` on sends them.
@@ -199,25 +206,32 @@ impl Hub {
     }
 
     /// Return the current message for a receiver, or `None` if it is not to get one.
-    fn message_for(&mut self, receiver: &Receiver, messages: &mut Messages) -> Option<Arc<Message>> {
+    fn message_for(
+        &mut self,
+        receiver: &Receiver,
+        spelling: Spelling,
+        messages: &mut Messages,
+    ) -> Option<Arc<Message>> {
         let accepts_gzip = self.connections[self.slot(receiver.connection)?].stream_accepts_gzip()?;
         let variant: Box<str> = variant(&self.state, receiver)?.into();
         let is_compressed = accepts_gzip && !self.state.shows_traffic;
         if receiver.kind == Kind::Config {
             self.state.stores.write_quietly().configs.notified(receiver.connection, receiver.key.parts());
         }
-        let entry = messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed));
+        let entry = messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed, spelling));
         let message = match entry {
             hashbrown::hash_map::Entry::Occupied(known) => known.into_mut(),
             hashbrown::hash_map::Entry::Vacant(new) => {
-                let message = self.encode(receiver.kind, receiver.key.parts(), &new.key().2, is_compressed);
+                let message = self.encode(new.key());
                 new.insert(message.map(Arc::new))
             }
         };
         message.clone()
     }
 
-    fn encode(&mut self, kind: Kind, key: KeyParts<'_>, variant: &str, may_compress: bool) -> Option<Message> {
+    fn encode(&mut self, form: &Form) -> Option<Message> {
+        let &(kind, ref key, ref variant, may_compress, spelling) = form;
+        let key = key.parts();
         let request_id = self.totals.next_request_id();
         let mut body = std::mem::take(&mut self.state.body);
         open(&mut body, request_id);
@@ -233,7 +247,10 @@ impl Hub {
                 if !stores.registry.fits_message(body.len()) {
                     return None;
                 }
-                "NotifySubscriberRequest"
+                match spelling {
+                    Spelling::Right => "NotifySubscriberRequest",
+                    Spelling::OfGo229 => "NotifySubscribeRequest",
+                }
             }
             Kind::Config | Kind::Value => {
                 let (_, group, data_id) = key;
@@ -257,7 +274,7 @@ impl Hub {
         } else {
             plain
         };
-        Some(Message { request_id, encoded })
+        Some(Message { request_id, encoded, spelling })
     }
 }
 
