@@ -23,7 +23,7 @@ from compare_servers import Server, find_rnacos, rnacos, this_server
 from support.patience import PATIENCE_S
 
 NEWEST = ("java", "go", "python", "node", "rust", "nacos-core")
-COPIES = 5
+COPIES = 10
 PAUSE_S = 0.3
 """Between rounds. The clients for Java and Go read a configuration at most five times per second."""
 
@@ -74,7 +74,7 @@ def main() -> None:
     parser.add_argument("--other", metavar="PYTHON", help="interpreter with the previous release")
     parser.add_argument("--rnacos", help="the rnacos program (RNACOS, PATH, or installed with cargo)")
     parser.add_argument(
-        "--seconds", type=float, default=90, help="limit for the other servers, whose misses take long (90)"
+        "--seconds", type=float, default=30, help="limit for the other servers, whose misses take long (30)"
     )
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:

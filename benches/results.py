@@ -21,12 +21,14 @@ from results_sections import SECTIONS, Programs, Tables
 
 PAGE = Path("benches/RESULTS.md")
 CHART = Path("docs/site.svg")
+PREVIOUS_RELEASE = "7cd6ee56"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rnacos", help="the rnacos program (RNACOS, PATH, or installed with cargo)")
     parser.add_argument("--etcd", help="the etcd program (ETCD, or built with Go)")
+    parser.add_argument("--previous", metavar="PYTHON", help="interpreter with the previous release (built from git)")
     arguments = parser.parse_args()
     raise_open_files_limit()
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(143))  # so that the servers are stopped
@@ -36,6 +38,7 @@ def main() -> int:
         rnacos=find_rnacos(arguments.rnacos, CHECKOUT),
         etcd=find_etcd(arguments.etcd, CHECKOUT),
         sdk_python=install_sdk(),
+        previous_python=arguments.previous or install_previous(),
     )
     write_page(CHECKOUT, programs)
     progress(f"wrote {PAGE} and {CHART}: repeat the headline figures in both READMEs")
@@ -56,6 +59,18 @@ def install_sdk() -> str:
     from test_python import build
 
     return build(3)[0]
+
+
+def install_previous() -> str:
+    """Return an interpreter with the previous release. Unlike that of the tests, it is optimized."""
+    folder = CHECKOUT / "target" / f"optimized-{PREVIOUS_RELEASE}"
+    python, source = folder / "bin" / "python", folder / "source.tar"
+    if not (folder / "bin" / "nacos-core").exists():
+        subprocess.run([sys.executable, "-m", "venv", "--clear", folder], check=True)
+        archive = ["archive", "--prefix=source/", "--output", source, PREVIOUS_RELEASE]
+        subprocess.run(["git", "-C", CHECKOUT, *archive], check=True)
+        subprocess.run([python, "-m", "pip", "install", "--quiet", source], check=True)
+    return str(python)
 
 
 def write_page(checkout: Path, programs: Programs) -> None:

@@ -53,6 +53,7 @@ class Programs:
     rnacos: Path
     etcd: Path
     sdk_python: str
+    previous_python: str
 
 
 def play(run: Run, programs: Programs) -> site_report.Result:
@@ -166,10 +167,19 @@ def measure_commands(_programs: Programs, _folder: Path) -> Tables:
     return {"commands": commands.measure_table(rounds_count=11)}
 
 
+def run_with_clients(script: str, *arguments: str) -> str:
+    """Return the output of a benchmark that uses the client programs of the tests."""
+    command, environment = [sys.executable, script, *arguments], os.environ | {"PYTHONPATH": "tests:tests/sdk"}
+    return subprocess.check_output(command, cwd=compare.CHECKOUT, env=environment, text=True)
+
+
 def measure_logins(_programs: Programs, _folder: Path) -> Tables:
-    environment = os.environ | {"PYTHONPATH": "tests:tests/sdk"}
-    printed = subprocess.check_output([sys.executable, "benches/logins.py"], cwd=compare.CHECKOUT, env=environment)
-    return {"logins": "\n".join(f"- {line}" for line in printed.decode().splitlines())}
+    return {"logins": "\n".join(f"- {line}" for line in run_with_clients("benches/logins.py").splitlines())}
+
+
+def measure_delivery(programs: Programs, _folder: Path) -> Tables:
+    options = "--other", programs.previous_python, "--rnacos", str(programs.rnacos)
+    return {"delivery": run_with_clients("benches/delivery.py", *options)}
 
 
 def measure_core(_programs: Programs, folder: Path) -> Tables:
@@ -193,6 +203,7 @@ SECTIONS: dict[str, Callable[[Programs, Path], Tables]] = {
     "client": measure_client,
     "commands": measure_commands,
     "logins": measure_logins,
+    "delivery": measure_delivery,
     "two sites": measure_two_sites,
     "etcd": measure_etcd,
     "cluster": measure_cluster,

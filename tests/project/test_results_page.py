@@ -10,7 +10,7 @@ from project.test_compare import module
 
 pytestmark = pytest.mark.external  # git
 results = module("results")
-PROGRAMS = results.Programs(Path("generator"), Path(sys.executable), Path(sys.executable), sys.executable)
+PROGRAMS = results.Programs(Path("generator"), Path(sys.executable), Path(sys.executable), *[sys.executable] * 2)
 
 
 def commit(checkout, text):
