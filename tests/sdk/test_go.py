@@ -15,11 +15,12 @@ FOLDER = HERE / "go"
 PROGRAM = FOLDER / ".build" / "client"
 QUICK_BUILD = ("-gcflags=all=-N -l", "-trimpath")
 """Options without optimization. Programs with the same options share the compiled SDK."""
-OLD_SDK = ("github.com/nacos-group/nacos-sdk-go/v2", "v2.2.9")
-OLD_SUMS = (
-    " h1:etzCMnB9EBeSKfaDIOe8zH4HO/8fycpc6s0AmXCrmAw=",
-    "/go.mod h1:9FKXl6FqOiVmm72i8kADtbeK71egyG9y3uRDBg41tpQ=",
-)
+SDK = "github.com/nacos-group/nacos-sdk-go/v2"
+OLD_SUMS = {
+    "v2.2.7": ("wCC1f3/VzIR1WD30YKeJGZAOchYCK/35mLC8qWt6Q6o=", "VYlyDPlQchPC31PmfBustu81vsOkdpCuO5k0dRdQcFc="),
+    "v2.2.9": ("etzCMnB9EBeSKfaDIOe8zH4HO/8fycpc6s0AmXCrmAw=", "9FKXl6FqOiVmm72i8kADtbeK71egyG9y3uRDBg41tpQ="),
+}
+"""Of the module and of its go.mod."""
 
 
 def build() -> list[str]:
@@ -32,16 +33,16 @@ def build() -> list[str]:
     return [str(PROGRAM)]
 
 
-def build_old() -> list[str]:
-    """Compile the same program with the last SDK before 2.3, which needs the same other modules."""
-    folder = PROGRAM.parent / "old"
+def build_old(version: str) -> list[str]:
+    """Compile the same program with an SDK before 2.3, which needs the same other modules."""
+    folder = PROGRAM.parent / version
 
     def compile_it() -> None:
         for name in ("go.mod", "go.sum", "main.go"):
             shutil.copy(FOLDER / name, folder)
         with (folder / "go.sum").open("a") as sums:
-            sums.writelines(f"{' '.join(OLD_SDK)}{each}\n" for each in OLD_SUMS)
-        run(["go", "mod", "edit", "-require", "@".join(OLD_SDK)], folder)
+            sums.write("{0} h1:{1}\n{0}/go.mod h1:{2}\n".format(f"{SDK} {version}", *OLD_SUMS[version]))
+        run(["go", "mod", "edit", "-require", f"{SDK}@{version}"], folder)
         run(["go", "build", *QUICK_BUILD, "-o", PROGRAM.name, "."], folder, CGO_ENABLED="0", GOWORK="off")
 
     build_if_changed(folder, [FOLDER / "go.mod", FOLDER / "go.sum", FOLDER / "main.go"], compile_it)

@@ -15,6 +15,7 @@ from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, fin
 from nacos_core.simulation.nodes.applications import open_application
 from nacos_core.simulation.nodes.http import send_request
 from support.distro_nodes import NAMES, Nodes, play
+from support.wire.client import GrpcConnection, GrpcFailure
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -168,6 +169,35 @@ def test_client_with_one_address_delays_the_stop_only_briefly() -> None:
             assert not nodes[leader].raft.is_leader
             assert nodes[leader].hub.connections.clients() == []
             assert all(nodes.listed(name) == ["10.0.0.1"] for name in NAMES)
+
+    play(story)
+
+
+def test_stopping_member_ends_the_first_call_of_a_client_with_a_status(new_node) -> None:
+    async def refuse() -> None:
+        new_node.node.standing.refuse_new_clients()
+
+    new_node.run(refuse())
+    with GrpcConnection(new_node.grpc_port) as client, pytest.raises(GrpcFailure, match="14"):
+        client.call("ServerCheckRequest", {})
+
+
+@pytest.mark.parametrize("has_registered_again", [True, False])
+def test_instance_that_is_deregistered_after_a_crash_leaves_the_lists(has_registered_again) -> None:
+    async def story(nodes: Nodes) -> None:
+        _, other, crashing = await by_role(nodes)
+        async with (
+            open_application(nodes.wiring, "before", [crashing]) as before,
+            open_application(nodes.wiring, "after", [other]) as after,
+        ):
+            await before.naming.register("orders", "10.0.0.1", 80)
+            await trio.sleep(1)
+            nodes.kill(crashing)
+            if has_registered_again:
+                await after.naming.register("orders", "10.0.0.1", 80)
+            await after.naming.deregister("orders", "10.0.0.1", 80)
+            await trio.sleep(4)
+            assert [nodes.listed(name) for name in NAMES if name != crashing] == [[], []]
 
     play(story)
 

@@ -9,14 +9,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-from chaos.delivery.clients import KINDS
+from chaos.delivery.clients import KINDS, USUAL_KINDS
 from chaos.delivery.run import EVENTS, WITH_LOGINS, run
 from chaos.delivery.site import open_site
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="make delivery", description=__doc__)
-    parser.add_argument("--clients", nargs="+", choices=KINDS, default=list(KINDS), help="default: all")
+    parser.add_argument("--clients", nargs="+", choices=KINDS, default=USUAL_KINDS, help="default: all but go-2.2.9")
     parser.add_argument(
         "--copies", type=int, choices=range(1, 31), metavar="1-30", default=2, help="of each client (2)"
     )

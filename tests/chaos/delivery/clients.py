@@ -40,7 +40,8 @@ KINDS = {
         replace(test_java.V2, name="java-2.2", build=partial(test_java.sdk_client, "v22")),
         replace(test_java.V3, name="java", build=partial(java_build.build, "v33", "SdkClient", *NEWEST_SOURCES)),
         ClientKind("spring", java_build.TOOLCHAIN, _build_spring),
-        replace(test_go.TestGo.kind, name="go-2.2", build=test_go.build_old),
+        replace(test_go.TestGo.kind, name="go-2.2", build=partial(test_go.build_old, "v2.2.7")),
+        replace(test_go.TestGo.kind, name="go-2.2.9", build=partial(test_go.build_old, "v2.2.9")),
         test_go.TestGo.kind,
         replace(test_python.TestPython3.kind, name="python"),
         test_node.TestNode.kind,
@@ -49,6 +50,8 @@ KINDS = {
     )
 }
 """A name without a version stands for the newest one."""
+USUAL_KINDS = [name for name in KINDS if name != "go-2.2.9"]
+"""That release never renews its login, so it cannot outlast a run with logins."""
 
 
 def write_spring_settings(folder: Path, files: Sequence[str], login: Mapping[str, str]) -> None:

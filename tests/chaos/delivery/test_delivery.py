@@ -10,7 +10,7 @@ import pytest
 from chaos.bounds import SLACK_S
 from chaos.delivery import judge
 from chaos.delivery.applications import FILES, Records
-from chaos.delivery.clients import KINDS
+from chaos.delivery.clients import USUAL_KINDS
 from chaos.delivery.run import EVENTS, run
 from chaos.delivery.site import open_site
 
@@ -19,15 +19,15 @@ from chaos.delivery.site import open_site
 @pytest.mark.external
 @pytest.mark.timeout(1800)  # the client programs may have to be built
 def test_callbacks_get_changes_that_come_together_or_after_a_restart(tmp_path):
-    with open_site(tmp_path, ["go", "go-2.2", "java"], 2, sys.executable, has_auth=False) as site:
-        assert run(site, ["apply", "burst", "restart-of-all"], SLACK_S) == []
+    with open_site(tmp_path, ["go", "go-2.2.9", "java"], 2, sys.executable, has_auth=False) as site:
+        assert run(site, ["apply", "burst", "deployment", "restart-of-all"], SLACK_S) == []
 
 
 @pytest.mark.sdk
 @pytest.mark.slow
 @pytest.mark.timeout(3600)
 def test_all_clients_end_up_current_after_all_events(tmp_path):
-    with open_site(tmp_path, list(KINDS), 2, sys.executable, has_auth=True) as site:
+    with open_site(tmp_path, USUAL_KINDS, 2, sys.executable, has_auth=True) as site:
         assert run(site, EVENTS, SLACK_S) == []
 
 

@@ -17,7 +17,7 @@ SENT_COUNT_MAX: Final = 2000
 _TEXTS: Final[Mapping[EndCause | str, str]] = {
     "expired": (
         "its login expired at {} and was not renewed: restart it. The Java client 3.0 never renews on two processors, "
-        "so give it -DclientWorkerThreadCount=4, or use 3.1.1 or later"
+        "so give it -DclientWorkerThreadCount=4, or use 3.1.1 or later. Go's 2.2.9 never renews: upgrade it"
     ),
     "password": "its user has a new password: restart it with that one",
     "key": "its token has a retired signing key, or that of another cluster: restart it",

@@ -150,9 +150,15 @@ class Pushes:
         self._long_polls.outdated.note(event.keys, event.client_ip, event.tag, trio.current_time())
 
     def add_udp_subscription(self, event: "UdpSubscribed") -> None:
-        """Add the UDP subscription of a 1.x client."""
-        key = (event.namespace, event.group, event.service)
-        self._udp.subscribe(key, (event.ip, event.port), event.clusters, trio.current_time(), event.agent, event.asker)
+        """Add the UDP subscription of a 1.x client. A new one gets a push at once.
+
+        After a push, these clients discard the response to their next query, even if that goes to another member.
+        """
+        key, now = (event.namespace, event.group, event.service), trio.current_time()
+        new = self._udp.subscribe(key, (event.ip, event.port), event.clusters, now, event.agent, event.asker)
+        if new is not None and self._is_enabled():
+            self._push_over_udp(key, new, now)
+            self._has_new_deadlines = True
 
     def udp_subscribers(self, key: Key) -> list[Subscriber]:
         """Return the UDP subscribers of a service."""

@@ -55,14 +55,15 @@ class UdpSubscribers:
 
     def subscribe(
         self, key: Key, address: Address, clusters: str, now: float, agent: str = "", asker: Asker | None = None
-    ) -> None:
-        """Add or renew a subscription. Ignore it if there are too many: the client then relies on polling."""
+    ) -> Subscriber | None:
+        """Add or renew a subscription, and return a new one. If there are too many, the client relies on polling."""
         subscriber = Subscriber(address, clusters, agent, asker)
-        if subscriber not in self._by_service.get(key, ()):
+        if is_new := subscriber not in self._by_service.get(key, ()):
             if self._count >= UDP_SUBSCRIPTIONS_COUNT_MAX:
-                return
+                return None
             self._count += 1
         self._by_service.setdefault(key, {})[subscriber] = now + UDP_SUBSCRIPTION_SECONDS
+        return subscriber if is_new else None
 
     def of(self, key: Key, now: float) -> list[Subscriber]:
         """Return the subscribers of a service."""

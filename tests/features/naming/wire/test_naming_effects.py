@@ -195,6 +195,9 @@ def test_udp_push_waits_for_the_acknowledgement(timed: Operator, new_node: NodeT
         listener.settimeout(PATIENCE_S)
         query = {"serviceName": timed.name, "udpPort": listener.getsockname()[1]}
         call_http(timed.port, "GET", phrases.V1_LIST, query, headers={"User-Agent": "Nacos-Java-Client:v1.4.3"})
+        push, sender, weights = receive()
+        assert weights == [], "a new subscriber gets the list, because its client may discard the response"
+        listener.sendto(json.dumps({"type": "push-ack", "lastRefTime": push["lastRefTime"]}).encode(), sender)
         change(1, 2, 3)
         push, sender, weights = receive()
         assert weights == [1]

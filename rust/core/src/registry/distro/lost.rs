@@ -1,15 +1,21 @@
-//! Lets an operator remove the publication of a connection whose owner does not answer.
+//! Removes the publication of a connection whose owner does not answer: for an operator, or because its client has
+//! come to this node and has withdrawn the instance here. It would otherwise be listed for the whole grace period.
 //!
 //! This node writes the removal in the name of the owner, one revision after the record, and sends it to the others
 //! like a change of its own. An owner that is alive ignores it. Its record then returns with the first comparison after
 //! the others have forgotten the removal.
 
 use super::super::Registry;
+use super::super::history::{Actor, Reason};
 use super::super::key::KeyParts;
 use super::super::model::{Instance, Publisher};
 use super::Distro;
 use super::owners::THIS_NODE;
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
+use super::visibility::visible;
+
+/// How long after a withdrawal the owner of the same instance may turn out to be lost. Silence shows after 3 s.
+const WITHDRAWN_MS: u64 = 10_000;
 
 impl Distro {
     fn is_lost(&self, owner: u32) -> bool {
@@ -46,7 +52,35 @@ impl Registry {
 
     /// Remove the publications with this address that belong to connections of lost owners, here and on other nodes.
     pub fn remove_lost(&mut self, key: KeyParts<'_>, address: (&str, u16), now_ms: u64) {
-        for link in self.lost_links(key, address) {
+        self.remove_for_owners(self.lost_links(key, address), now_ms);
+    }
+
+    /// Note that a client has deregistered an address which it has not registered at this node.
+    pub fn note_withdrawal(&mut self, key: KeyParts<'_>, address: (&str, u16)) {
+        let links = self.remote_links(key, address);
+        if let Some(distro) = &mut self.distro {
+            distro.moves.withdrawn.extend(links.into_iter().map(|link| (link, None)));
+        }
+    }
+
+    /// Remove the publications of lost owners that list an instance which a client of this node has withdrawn.
+    pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
+        let Some(distro) = self.distro.as_deref_mut() else { return };
+        distro.moves.withdrawn.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms + WITHDRAWN_MS));
+        let Some(distro) = self.distro.as_deref().filter(|it| it.awareness.is_current(now_ms) && !it.is_stopping)
+        else {
+            return;
+        };
+        let is_listed = |link: &u32| visible(&self.publications, Some(distro), *link).next().is_some();
+        let links = distro.moves.withdrawn.keys().copied().filter(|link| self.is_owner_lost(*link)).filter(is_listed);
+        let links: Vec<_> = links.collect();
+        if !links.is_empty() {
+            self.recorded(Actor::new(Reason::Deregistered), now_ms, |it| it.remove_for_owners(links, now_ms));
+        }
+    }
+
+    fn remove_for_owners(&mut self, links: Vec<u32>, now_ms: u64) {
+        for link in links {
             let (record_key, publication) = (self.record_key(link), self.publications.get(link));
             let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { continue };
             let Some(distro) = self.distro.as_deref_mut() else { return };
@@ -68,12 +102,17 @@ impl Registry {
     }
 
     fn lost_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
+        self.remote_links(key, address).into_iter().filter(|link| self.is_owner_lost(*link)).collect()
+    }
+
+    /// Return the publications with this address that belong to connections of other owners.
+    fn remote_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
         let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
         let is_remote = |link: &u32| {
             matches!(self.publishers.get(self.publications.get(*link).owner).publisher, Publisher::Remote { .. })
         };
         let has_address =
             |link: &u32| self.instances_in(*link).any(|instance| (&*instance.ip, instance.port) == address);
-        links.filter(is_remote).filter(has_address).filter(|link| self.is_owner_lost(*link)).collect()
+        links.filter(is_remote).filter(has_address).collect()
     }
 }

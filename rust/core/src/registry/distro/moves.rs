@@ -24,6 +24,8 @@ pub(super) struct Moves {
     redirected: BTreeMap<u64, Option<u64>>,
     /// By publication.
     kept: BTreeMap<u32, Kept>,
+    /// Publications of other owners with an instance that was withdrawn here, and until when that counts.
+    pub(super) withdrawn: BTreeMap<u32, Option<u64>>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -110,6 +112,7 @@ impl Registry {
     /// Remove kept publications whose clients have registered again or have not returned in time. Return the number of
     /// the latter. Only a current node can know that a client has not returned. Call this every second.
     pub fn distro_end_moves(&mut self, now_ms: u64) -> usize {
+        self.remove_withdrawn(now_ms);
         let Some(distro) = self.distro.as_deref_mut() else { return 0 };
         let grace_ms = distro.moves.grace_ms;
         distro.moves.redirected.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms.saturating_add(grace_ms)));
@@ -218,11 +221,13 @@ impl Moves {
     /// Forget a removed publication.
     pub(super) fn forget(&mut self, link: u32) {
         self.kept.remove(&link);
+        self.withdrawn.remove(&link);
     }
 
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
-        let times = self.redirected.values_mut().flatten().chain(self.kept.values_mut().map(|kept| &mut kept.due_ms));
+        let waits = self.redirected.values_mut().chain(self.withdrawn.values_mut()).flatten();
+        let times = waits.chain(self.kept.values_mut().map(|kept| &mut kept.due_ms));
         times.for_each(|time_ms| *time_ms = time_ms.saturating_add_signed(by_ms));
     }
 }

@@ -145,7 +145,7 @@ impl GrpcConnection {
 
     pub fn answer_request(&mut self, state: &mut State, call: CallId, message: &Bytes, sender: Option<Sender>) {
         let outcome = grpc::route(state, &self.client, call, message, sender);
-        if let GrpcOutcome::Response(_) = outcome {
+        if let GrpcOutcome::Response(_) | GrpcOutcome::Stopping = outcome {
             let unanswered = if self.unanswered.is_empty() { None } else { self.unanswered.remove(&call) };
             state.metrics.finish(unanswered, grpc_status(&state.body));
         } else {
@@ -154,6 +154,9 @@ impl GrpcConnection {
         }
         match outcome {
             GrpcOutcome::Response(kind) => self.reply((&mut state.damages, &mut state.gzip), call, kind, &state.body),
+            GrpcOutcome::Stopping => {
+                self.engine.finish(call, Status::new(Status::UNAVAILABLE, "the server is stopping"))
+            }
             GrpcOutcome::Delegated => {}
             GrpcOutcome::SenderRequired => {
                 self.pending.insert(call, message.clone());

@@ -27,6 +27,8 @@ use crate::serve::{CallId, Client, State, Unregistered};
 pub enum Outcome {
     /// The core has answered; this is the type of the response.
     Response(&'static str),
+    /// The call ends with the gRPC status "unavailable". The body only counts for the metrics.
+    Stopping,
     Delegated,
     /// Delegated to Python for authentication. The request is routed again when its sender is known.
     SenderRequired,
@@ -122,7 +124,9 @@ pub(crate) fn route(
     }
     if payload.kind == "ServerCheckRequest" {
         if !state.stores.admits_clients {
-            return error_response(state, FAIL, INVALID_SERVER_STATUS, "Server is stopping, try another one.");
+            // After an error code, the Go client would wait here for up to 10 s. After a response, it would stay.
+            error_response(state, FAIL, INVALID_SERVER_STATUS, "");
+            return Outcome::Stopping;
         }
         return server_check(state, &call);
     }

@@ -87,6 +87,13 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 Ok(REGISTER)
             }
             DEREGISTER => {
+                // After a crash of its member, a client may deregister before it has registered again.
+                if !state.stores.registry.is_published_by(call.client.connection, service.key())
+                    && let Some(Ok(it)) =
+                        input.map(|it| state.stores.admission.read(it, &service, true, IdStyle::AsSent))
+                {
+                    state.stores.write_quietly().registry.note_withdrawal(service.key(), (&it.ip, it.port));
+                }
                 withdraw(state, call, &service);
                 Ok(DEREGISTER)
             }

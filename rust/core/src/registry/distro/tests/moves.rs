@@ -132,3 +132,35 @@ fn standalone_node_keeps_nothing() {
     alone.close_connection(1, NOW_MS + 1);
     assert!(listed_ips(&mut alone).is_empty());
 }
+
+/// Return a node at which the client of the node "a" has registered and deregistered again, and a third one.
+fn withdrawn_elsewhere() -> (Registry, Registry) {
+    let (mut a, mut b, mut c) = (node("a"), node("b"), node("c"));
+    register(&mut a, 1, "10.0.0.1", NOW_MS);
+    let registration = changes(&mut a);
+    for registry in [&mut b, &mut c] {
+        registry.distro_apply(&registration, NOW_MS).unwrap();
+    }
+    register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
+    b.withdraw(&Publisher::Connection(1), KEY, NOW_MS + 2);
+    b.distro_end_moves(NOW_MS + 3);
+    assert_eq!(listed_ips(&mut b), ["10.0.0.1"], "the first owner may still have such a client");
+    (b, c)
+}
+
+#[test]
+fn deregistration_after_a_crash_removes_the_old_registration_everywhere() {
+    let (mut b, mut c) = withdrawn_elsewhere();
+    b.distro_set_present(vec![("c".into(), 1)]);
+    b.distro_end_moves(NOW_MS + 4000);
+    replicate(&mut b, &mut c, NOW_MS + 4000);
+    assert_eq!((listed_ips(&mut b).len(), listed_ips(&mut c).len()), (0, 0));
+}
+
+#[test]
+fn deregistration_long_before_a_crash_leaves_the_grace_period() {
+    let (mut b, _) = withdrawn_elsewhere();
+    b.distro_set_present(vec![("c".into(), 1)]);
+    b.distro_end_moves(NOW_MS + 11_000);
+    assert_eq!(listed_ips(&mut b), ["10.0.0.1"]);
+}
