@@ -228,7 +228,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
             is_unknown = not error.was_sent and is_unknown_name(first_reason(error))
             return _HttpResult(findings, fails_on_all_ports=is_unknown)
     if ready.status == 500 and ready.text not in troubles:
-        reason = ready.text.strip()[:200]
+        reason = ready.text.strip().rstrip(".")[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
     findings += [_problem("health", each) for each in troubles]
     return _HttpResult(findings, state, is_login_required=is_login_required, has_logins=checks_passwords)
@@ -416,7 +416,7 @@ async def _explain_refusal(connection: Connection, port: int, timeout_seconds: f
     with anyio.fail_after(timeout_seconds):
         status = await _ask(connection, "ServerCheckRequest")
     if status.result_code != _OK:
-        return f"the server accepts no clients yet: {status.message}. Wait, or read its log"
+        return f"the server accepts no clients yet: {(status.message or '').rstrip('.')}. Wait, or read its log"
     labels = {"source": "sdk", "module": "naming"}
     connection.open_push_stream({"clientVersion": "nacos-core doctor", "tenant": "", "labels": labels})
     for _ in range(_REGISTRATION_TRIES):

@@ -59,12 +59,13 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
 
 def _print_stale(out: Printer, clients: list[StaleClient]) -> None:
     """Print a table for each cause, and its remedy once."""
-    for text in sorted({each.text for each in clients}):
-        same = [each for each in clients if each.text == text]
+    for kind, text in sorted({(each.kind, each.text) for each in clients}):
+        same = [each for each in clients if (each.kind, each.text) == (kind, text)]
+        lacking = "configurations" if kind == "config" else "lists"
         if same[0].is_trouble:
-            out.heading("Stale applications", "red")
+            out.heading(f"Applications with stale {lacking}", "red")
         else:
-            out.heading("Applications that may be stale")
+            out.heading(f"Applications that may have stale {lacking}")
         out.table(("APPLICATION", "CLIENT", "VERSION", "NAMESPACE", "LACKS"), map(_describe_stale, same[:_STALE_COUNT]))
         if len(same) > _STALE_COUNT:
             out.text(f"and {len(same) - _STALE_COUNT} more, which --json lists")

@@ -14,10 +14,9 @@ if TYPE_CHECKING:
 
 
 def _kill_leader(site: Site) -> Iterator[None]:
-    (leader := site.cluster.leader()).kill()
+    site.cluster.leader().kill()
     site.change_all()
     yield
-    site.restart(leader)
 
 
 def _restart_in_turn(site: Site, **environment: str) -> Iterator[None]:

@@ -1,4 +1,7 @@
-"""The events of a run. Each yields whenever its changes have stopped, and the judge then reads the records."""
+"""The events of a run. Each yields whenever its changes have stopped, and the judge then reads the records.
+
+Killed members start again after each verdict.
+"""
 
 from __future__ import annotations
 
@@ -108,7 +111,6 @@ def killed_member(site: Site) -> Iterator[None]:
             site.publish(FILES[:1])
         site.change_all()
         yield
-        site.restart(node)
 
 
 def proxy_reload(site: Site) -> Iterator[None]:
@@ -152,10 +154,9 @@ def fast_clock(site: Site) -> Iterator[None]:
     site.change_all()
     yield
     fast.kill()
+    fast.use(site.interpreter)
     site.change_all()
     yield
-    fast.use(site.interpreter)
-    site.restart(fast)
 
 
 def expiring_logins(site: Site) -> Iterator[None]:

@@ -34,6 +34,9 @@ KNOWN_FAULTS = {
     "python": KnownFault("Nacos-Python-Client:v", SERVICES, "not-subscribed", needs_logins=False),
 }
 
+UNCONNECTED_S = {"rust": 12.0}
+"""This client notices a dead member only at its next health check. The promise is for connected applications."""
+
 
 @dataclass
 class Verdict:
@@ -59,13 +62,16 @@ def judge(site: Site, *, has_reconnections: bool, slack_s: float = 0.0) -> Verdi
         fault = KNOWN_FAULTS.get(each.kind)
         excused = fault.subjects if fault and has_reconnections and (site.login or not fault.needs_logins) else ()
         promised = {name: state for name, state in site.current.items() if name not in excused}
-        if wait_current([each], promised, began + PROMISED_S + slack_s):
+        unconnected_s = UNCONNECTED_S.get(each.kind, 0.0) if has_reconnections else 0.0
+        if wait_current([each], promised, began + unconnected_s + PROMISED_S + slack_s):
             verdict.broken[each] = f"lacks {', '.join(each.records.find_stale(promised))}"
         elif each.records.find_stale(site.current):
             excusable.append(each)
         else:
             verdict.delays_s[each.name] = each.records.delay_s(site.current, began)
     if excusable:
+        for each in excusable:
+            wait_current([each], site.current, began + UNCONNECTED_S.get(each.kind, 0.0) + PROMISED_S / 2)
         _check_named(site, excusable, verdict, began)
     return verdict
 

@@ -36,6 +36,7 @@ def run(site: Site, names: Iterable[str], slack_s: float = 0.0) -> list[str]:
             print(line := f"{time.strftime('%X')} {name}: {verdict.describe()}", flush=True)
             if verdict.broken:
                 broken.append(line)
+            site.start_killed()  # first, because the Rust client does not start at a dead address
             if stale:  # the remedy; otherwise the next verdict would repeat this one
                 site.start_applications(stale)
                 site.watch_providers()

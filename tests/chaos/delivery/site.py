@@ -115,6 +115,11 @@ class Site:
         node.launch()
         wait_ready(node)
 
+    def start_killed(self) -> None:
+        for node in self.cluster.nodes:
+            if not is_running(node):
+                self.restart(node)
+
     def stop_all(self) -> None:
         for node in self.cluster.nodes:
             node.process.terminate()

@@ -220,6 +220,18 @@ def test_client_with_only_the_changed_listeners_is_woken(site, contents, heard):
     assert site.hear(client, 3) == heard
 
 
+def test_go_is_woken_for_listeners_that_it_lost_at_its_start(site, monkeypatch):
+    listen(client := site.connect(GO), a="old")
+    site.hear(client, 3)
+    site.publish("b")
+    assert site.hear(client, 1.25) == ["b", "b"], "its acknowledgement reveals the listener"
+    listen(client, b="new")
+    client.acknowledges = False
+    monkeypatch.setattr(reconnections, "WAKING_KEYS_COUNT_MAX", 1)
+    site.publish("c", "d")
+    assert (site.hear(client, 1), site.named()) == (["d"], []), "it is not named without a sign of a fault"
+
+
 def test_new_process_that_only_reads_is_left_alone(site):
     (client := site.connect(JAVA)).call("ConfigQueryRequest", phrases.config("a"))
     site.publish("a")

@@ -29,7 +29,8 @@ async def collect_secrets(asker: Asker) -> ClusterSecrets:
 def judge_overlap(found: ClusterSecrets) -> HardeningStep:
     """Return the line of ``doctor --security``."""
     if accepting := ", ".join(each.address for each in found.members if each.old_secret):
-        text = f"the old secret is still accepted by {accepting}: run `nacos-core cluster secret retire`"
+        first = f"start {', '.join(found.lacking)} with the new one, then " if found.lacking else ""
+        text = f"the old secret is still accepted by {accepting}: {first}run `nacos-core cluster secret retire`"
     elif found.lacking:
         text = f"unknown: no answer from {', '.join(found.lacking)}"
     else:

@@ -24,12 +24,13 @@ _ALIVE_MS: Final = 8000
 """A running client checks its connection every 5 s."""
 
 _TEXTS: Final = {
-    "not-loading": "is notified, but does not load the current content: read its log, and restart it",
+    "not-loading": "is notified, but does not load the current content: read its log, and restart it. In Java, also "
+    "look for a failover file",
     "keeps-removed": "keeps a removed configuration, as the Rust client does: publish that again, or restart it",
     "not-answering": "does not acknowledge pushes: check whether it hangs, and its network",
     "not-permitted": "may not read this any more: `nacos-core access report` names the login or the permission",
-    "not-subscribed": "has reconnected, and gets no lists for up to 30 s, as the official Python client does: wait, or "
-    "use the client of nacos-core",
+    "not-subscribed": "has no subscription on its new connection. If it had some before, it gets no lists for up to "
+    "30 s, as the official Python client does: wait, or use the client of nacos-core",
     "maybe-not-listening": "has reconnected, and has not listened since. If it has listeners, they miss changes for up "
     "to 5 minutes: restart it then",
 }

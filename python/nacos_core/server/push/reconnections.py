@@ -1,4 +1,4 @@
-"""Finds and wakes official clients that have reconnected without listening (docs/reference/compatibility.md).
+"""Finds and wakes official clients with listeners that the node does not know (docs/reference/compatibility.md).
 
 No member knows their configurations. But a client listens again to each one that it is notified of, and ignores all
 other notifications. So it gets notifications for its namespace, as far as its connection may read that.
@@ -66,6 +66,8 @@ class Arrival(msgspec.Struct):
     needs_namespace: bool = False
     """Whether it has yet to be woken with the rest of them."""
     is_beyond_limit: bool = False
+    seems_sound: bool = False
+    """It is woken only because it is Go, which can lose the listeners that an application adds at its start."""
 
     @property
     def namespace(self) -> str:
@@ -154,7 +156,7 @@ class Reconnections:
             if each.habit.module == "naming":
                 if not (naming.client_subscribed(each.client_id) or naming.client_published(each.client_id)):
                     yield each
-            elif each.needs_namespace or each.is_beyond_limit or not self._can_wake(each):
+            elif not each.seems_sound and (each.needs_namespace or each.is_beyond_limit or not self._can_wake(each)):
                 yield each
 
     def _judge(self, arrival: Arrival, now: float) -> None:
@@ -169,8 +171,8 @@ class Reconnections:
         else:
             is_doubtful = forgets_listeners
         del self._unjudged[arrival.connection]
-        if is_doubtful:
-            arrival.needs_namespace = forgets_listeners
+        if is_doubtful or arrival.is_go:
+            arrival.needs_namespace, arrival.seems_sound = is_doubtful and forgets_listeners, not is_doubtful
             self._doubtful[arrival.connection] = arrival
 
     def _list_listened(self, arrival: Arrival) -> set[Key]:
@@ -196,6 +198,8 @@ class Reconnections:
         """Notify a connection of its next keys, and return their number."""
         listened = self._list_listened(arrival)
         if not arrival.habit.always_forgets and self._proves_complete(listened, arrival):
+            arrival.seems_sound = True
+        if arrival.seems_sound and not arrival.is_go:
             self.drop_connection(arrival.connection)
             return 0
         keys = self._take_changes(arrival, count_max)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.administration.notes import format_time
 from nacos_core.tools.shared.commands import Group, flag
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED, UNKNOWN
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected
 
 if TYPE_CHECKING:
@@ -16,9 +17,9 @@ if TYPE_CHECKING:
 secret: Final = Group("secret", "Follow and end a change of the cluster secret.")
 
 
-@secret.command("status")
+@secret.command("status", epilog="The exit code is 1 while a member lacks the new secret, and 4 if that is unknown.")
 @connected(HASHING_SECONDS)
-def show_status(out: Printer, client: BlockingClient) -> None:
+def show_status(out: Printer, client: BlockingClient) -> int:
     """Show the secrets of all members by their ids, and who lacks the new one."""
     found = client.cluster.secrets()
     out.result(found)
@@ -30,6 +31,8 @@ def show_status(out: Printer, client: BlockingClient) -> None:
         out.text("All members have the new secret: run `nacos-core cluster secret retire`.")
     else:
         out.text("No member accepts an old secret.")
+    is_known = any(each.secret is not None for each in found.members if each.address in found.lacking)
+    return REFUSED if is_known else UNKNOWN if found.lacking else DONE
 
 
 @secret.command("retire")

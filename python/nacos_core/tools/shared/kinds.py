@@ -46,8 +46,10 @@ def seconds(lowest: float, highest: float = 86_400, *, unit: str = "s") -> Calla
         try:
             return number(lowest, highest)(text if found is None else str(found / _UNITS[unit]))
         except click.BadParameter:
+            days = highest * _UNITS[unit] / _UNITS["d"]
+            limit = f"{highest:.10g}" + (f" ({days:.10g} days)" if days > 1 else "")
             raise click.BadParameter(
-                f"{text!r} is not a number from {lowest:g} to {highest:g}, or such a time as 30{unit}"
+                f"{text!r} is not a number from {lowest:g} to {limit}, or such a time as 30{unit}"
             ) from None
 
     return parse

@@ -73,7 +73,9 @@ def test_planned_change_loses_no_instance(tmp_path):
             for node, witness in ((first, third), (second, first), (third, second)):
                 if node is not first:
                     assert node.address in commands(first).refused("cluster", "secret", "retire")
-                    assert node.address in commands(node).ok("cluster", "secret", "status").splitlines()[-1]
+                    status = commands(node).run("cluster", "secret", "status")
+                    assert (status.code, node.address in status.out.splitlines()[-1]) == (1, True)
+                    assert "with the new one, then run" in commands(first).run("doctor", "--security").out
                 with Reader(witness) as reader:
                     restart(node, NEW, OLD)
                     wait_published(node, "a", node.address)
