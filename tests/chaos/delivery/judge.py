@@ -1,11 +1,12 @@
 """Judges the promise of delivery by the records of callbacks.
 
-`status` notifies clients again. So the judge asks it only about a known fault, after its verdict on all others.
+`status` notifies clients again. So the judge asks it only about a known fault, and only after the promised time.
 """
 
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -56,35 +57,34 @@ class Verdict:
 
 def judge(site: Site, *, has_reconnections: bool, slack_s: float = 0.0) -> Verdict:
     """Judge the applications. Call this as soon as the last change is acknowledged."""
-    began, verdict, excusable = time.monotonic(), Verdict(), []
-    wait_current(site.applications, site.current, began + PROMISED_S)
+    began, verdict, by_deadline = time.monotonic(), Verdict(), defaultdict(list)
     for each in site.applications:
-        fault = KNOWN_FAULTS.get(each.kind)
-        excused = fault.subjects if fault and has_reconnections and (site.login or not fault.needs_logins) else ()
-        promised = {name: state for name, state in site.current.items() if name not in excused}
-        unconnected_s = UNCONNECTED_S.get(each.kind, 0.0) if has_reconnections else 0.0
-        if wait_current([each], promised, began + unconnected_s + PROMISED_S + slack_s):
-            verdict.broken[each] = f"lacks {', '.join(each.records.find_stale(promised))}"
-        elif each.records.find_stale(site.current):
-            excusable.append(each)
-        else:
+        by_deadline[began + UNCONNECTED_S.get(each.kind, 0.0) * has_reconnections + PROMISED_S].append(each)
+    for deadline, applications in sorted(by_deadline.items()):
+        excusable = []
+        for each in wait_current(applications, site.current, deadline):
+            fault = KNOWN_FAULTS.get(each.kind)
+            excused = fault.subjects if fault and has_reconnections and (site.login or not fault.needs_logins) else ()
+            promised = {name: state for name, state in site.current.items() if name not in excused}
+            if wait_current([each], promised, deadline + slack_s):
+                verdict.broken[each] = f"lacks {', '.join(each.records.find_stale(promised))}"
+            elif each.records.find_stale(site.current):
+                excusable.append(each)
+        if excusable:
+            _check_named(site, excusable, verdict)
+        for each in set(applications) - {*verdict.named, *verdict.broken}:
             verdict.delays_s[each.name] = each.records.delay_s(site.current, began)
-    if excusable:
-        for each in excusable:
-            wait_current([each], site.current, began + UNCONNECTED_S.get(each.kind, 0.0) + PROMISED_S / 2)
-        _check_named(site, excusable, verdict, began)
     return verdict
 
 
-def _check_named(site: Site, stale: list[Application], verdict: Verdict, began: float) -> None:
+def _check_named(site: Site, stale: list[Application], verdict: Verdict) -> None:
     """Require a row of `status` for each application that is still stale once the command has answered."""
     rows = site.find_named()
     for each in stale:
-        fault = KNOWN_FAULTS[each.kind]
-        if own := [row for row in rows if row["version"].startswith(fault.version) and row["cause"] == fault.cause]:
+        fault, lacking = KNOWN_FAULTS[each.kind], each.records.find_stale(site.current)
+        own = [row for row in rows if row["version"].startswith(fault.version) and row["cause"] == fault.cause]
+        if lacking and own:
             rows.remove(own[0])
             verdict.named.append(each)
-        elif lacking := each.records.find_stale(site.current):
+        elif lacking:
             verdict.broken[each] = f"lacks {', '.join(lacking)}, and status does not name it"
-        else:
-            verdict.delays_s[each.name] = each.records.delay_s(site.current, began)
