@@ -125,7 +125,7 @@ verify: extension .venv/.test-tools
 	$(BIN)/ruff check --no-cache
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
-	$(BIN)/mypy --strict examples/administration
+	$(BIN)/mypy --strict examples/administration examples/embedded-cluster
 	for system in win32 darwin; do $(BIN)/mypy --platform $$system --cache-dir .mypy_cache/$$system --exclude /container/ || exit; done
 	MYPYPATH=python $(BIN)/python -m mypy.stubtest nacos_core._core --allowlist tests/stubtest-allowlist.txt
 	$(BIN)/python -m pytest --quiet tests/style

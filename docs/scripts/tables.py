@@ -7,6 +7,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from reference import arguments
 from reference.commands import list_commands
 from reference.limits import list_limits
 from reference.metrics import list_metrics
@@ -187,9 +188,10 @@ TABLES = {
 def render() -> dict[Path, str]:
     """Return the texts of the pages."""
     pages = {Path(__file__).parents[1] / "reference" / name: lines for name, lines in TABLES.items()}
-    return {
+    texts = {
         page: "\n".join([page.read_text().partition(MARK)[0] + MARK, *lines(), ""]) for page, lines in pages.items()
     }
+    return texts | {arguments.FILE: arguments.render()}
 
 
 if __name__ == "__main__":

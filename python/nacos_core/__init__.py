@@ -97,8 +97,9 @@ if TYPE_CHECKING:
         StartError,
     )
     from nacos_core.node import Node, open_node
+    from nacos_core.node.blocking import BlockingCluster, BlockingNode
     from nacos_core.node.embedded_cluster import EmbeddedCluster
-    from nacos_core.node.opening import BlockingCluster, BlockingNode, open_cluster
+    from nacos_core.node.opening import open_cluster
     from nacos_core.settings import Settings
 
 __version__: str = "0.7.0"

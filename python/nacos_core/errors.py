@@ -35,6 +35,8 @@ class SettingsError(NacosCoreError):
 class StartError(NacosCoreError):
     """The node cannot start. An address may be in use, or a file in the data folder unusable."""
 
+    is_port_in_use = False
+
 
 class FolderDamaged(StartError):
     """The identity of a node is damaged or missing, or its log is gone."""

@@ -12,6 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING, Any
 
 import httpx
+import httpx2
 import pytest
 import requests
 from anyio.from_thread import start_blocking_portal
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 IP = "127.0.0.1"
 SECURE = {"secure": "true"}
 TOKEN = "Bearer secret"
-CONNECTION_ERRORS = (httpx.TransportError, requests.ConnectionError)
+CONNECTION_ERRORS = (httpx.TransportError, httpx2.TransportError, requests.ConnectionError)
 
 
 def write_certificate(file: Path, name: str) -> None:
@@ -86,15 +87,16 @@ class Site:
     def __init__(self, library: str, client: nacos_core.BlockingClient, folder: Path, stack: ExitStack) -> None:
         self.client, self._folder, self._stack = client, folder, stack
         self._trusted, self._context = folder / "trusted.pem", ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        module, library = httpx2 if library.endswith("2") else httpx, library.removesuffix("2")
         if library == "requests":
             session = stack.enter_context(ServiceAdapter(client, prefer_cluster="near").session())
             self._post = lambda url, **options: session.post(url, verify=str(self._trusted), **options)
         elif library == "httpx":
-            http = httpx.Client(transport=self._wrap(httpx.HTTPTransport), follow_redirects=True)
+            http = module.Client(transport=self._wrap(module.HTTPTransport), follow_redirects=True)
             self._post = stack.enter_context(http).post
         else:
             portal = stack.enter_context(start_blocking_portal(library))
-            http = httpx.AsyncClient(transport=self._wrap(httpx.AsyncHTTPTransport), follow_redirects=True)
+            http = module.AsyncClient(transport=self._wrap(module.AsyncHTTPTransport), follow_redirects=True)
             stack.callback(portal.call, http.aclose)
             self._post = lambda url, **options: portal.call(lambda: http.post(url, **options))
 
@@ -121,7 +123,7 @@ class Site:
         return self._post(url, headers={"Authorization": TOKEN, **headers}, timeout=PATIENCE_S)
 
 
-@pytest.fixture(params=["httpx", "asyncio", "trio", "requests"])
+@pytest.fixture(params=["httpx", "asyncio", "trio", "requests", "httpx2", "asyncio2", "trio2"])
 def site(request: pytest.FixtureRequest, nacos_client: nacos_core.BlockingClient, tmp_path: Path) -> Iterator[Site]:
     with ExitStack() as stack:
         yield Site(request.param, nacos_client, tmp_path, stack)

@@ -6,6 +6,8 @@ import os
 import shutil
 import socket
 import ssl
+import subprocess
+import sys
 import threading
 import time
 from collections import Counter
@@ -16,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 import anyio
 import httpx
+import httpx2
 import pytest
 import requests
 from requests.adapters import HTTPAdapter
@@ -37,7 +40,7 @@ if TYPE_CHECKING:
     from support.node_thread import NodeThread
 
 CERTIFICATE = str(Path(web_applications.__file__).with_name("localhost.pem"))
-CONNECTION_ERRORS = (httpx.TransportError, requests.ConnectionError)
+CONNECTION_ERRORS = (httpx.TransportError, httpx2.TransportError, requests.ConnectionError)
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.load_verify_locations(CERTIFICATE)
 
@@ -82,17 +85,20 @@ class Shop:
     """Providers, and an HTTP client of one of the libraries."""
 
     def __init__(self, library: str, client: nacos_core.BlockingClient, stack: ExitStack) -> None:
-        self.library, self.client, self._stack = library, client, stack
+        self.library, self.client, self._stack = library.removesuffix("2"), client, stack
+        self.module = httpx2 if library.endswith("2") else httpx
         self.configure()
 
     def configure(self, **options: Any) -> None:
         if self.library == "requests":
             self.http: Any = self._stack.enter_context(ServiceAdapter(self.client, **options).session())
         elif self.library == "httpx":
-            transport = ServiceTransport(self.client, transport=httpx.HTTPTransport(verify=CONTEXT), **options)
-            self.http = self._stack.enter_context(httpx.Client(transport=transport))
+            transport = ServiceTransport(self.client, transport=self.module.HTTPTransport(verify=CONTEXT), **options)
+            self.http = self._stack.enter_context(self.module.Client(transport=transport))
         else:
-            self.http = ServiceTransport(self.client, transport=httpx.AsyncHTTPTransport(verify=CONTEXT), **options)
+            self.http = ServiceTransport(
+                self.client, transport=self.module.AsyncHTTPTransport(verify=CONTEXT), **options
+            )
 
     def add(
         self, name: str = "payments", status: int | str = 200, ip: str = "127.0.0.1", tls: bool = False, **fields: Any
@@ -118,13 +124,13 @@ class Shop:
 
         async def send() -> httpx.Response:
             content = body if isinstance(body, bytes | None) else stream()
-            async with httpx.AsyncClient(transport=self.http) as http:
+            async with self.module.AsyncClient(transport=self.http) as http:
                 return await http.request(method, url, content=content, timeout=timeout, follow_redirects=True)
 
         return anyio.run(send)
 
 
-@pytest.fixture(params=["httpx", "asynchronous httpx", "requests"])
+@pytest.fixture(params=["httpx", "asynchronous httpx2", "requests", "httpx2", "asynchronous httpx"])
 def shop(request: pytest.FixtureRequest, nacos_client: nacos_core.BlockingClient) -> Iterator[Shop]:
     with ExitStack() as stack:
         yield Shop(request.param, nacos_client, stack)
@@ -193,8 +199,10 @@ def test_timeout_and_status_500_are_not_retried(shop: Shop) -> None:
     near.statuses = [500, "hang"]
     shop.configure(prefer_cluster="near")
     assert shop.call().status_code == 500
-    with pytest.raises((httpx.ReadTimeout, requests.ReadTimeout)):
-        shop.call(timeout=(PATIENCE_S, 0.05) if shop.library == "requests" else httpx.Timeout(PATIENCE_S, read=0.05))
+    with pytest.raises((shop.module.ReadTimeout, requests.ReadTimeout)):
+        shop.call(
+            timeout=(PATIENCE_S, 0.05) if shop.library == "requests" else shop.module.Timeout(PATIENCE_S, read=0.05)
+        )
     assert far.seen == []
 
 
@@ -229,7 +237,7 @@ def test_hosts_that_are_no_services(shop: Shop, monkeypatch: pytest.MonkeyPatch)
     for url in ("https://shop.invalid/", "http://payments:8080/", "http://payments/to/http://shop.invalid/"):
         with pytest.raises(SettingsError, match="plain transport") as caught:
             shop.call(url=url)
-        assert isinstance(caught.value, httpx.HTTPError | requests.RequestException)
+        assert isinstance(caught.value, shop.module.HTTPError | requests.RequestException)
         assert caught.value.request.url in (url, "http://shop.invalid/")
 
 
@@ -373,3 +381,20 @@ def test_idle_connection_ends_before_servers_close_it(nacos_client: Any, monkeyp
         monotonic = time.monotonic
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1.9)
         assert http.post("http://payments/").headers["Caller"] != port
+
+
+def test_default_transport_serves_the_library_of_its_client(nacos_client: nacos_core.BlockingClient) -> None:
+    with ExitStack() as stack:
+        Shop("httpx", nacos_client, stack).add()
+        for library in (httpx, httpx2):
+            with library.Client(transport=ServiceTransport(nacos_client)) as http:
+                assert isinstance(http.get("http://payments/"), library.Response)
+                with pytest.raises(library.ConnectError, match="stock"):
+                    http.get("http://stock/")
+    with pytest.raises(httpx2.TransportError, match=r"such as httpx2\.HTTPTransport"):
+        httpx2.Client(transport=ServiceTransport(nacos_client, transport=ECHO)).get("http://payments/")
+
+
+def test_module_loads_if_httpx_is_an_alias_of_httpx2() -> None:
+    program = "import httpx2; httpx2.alias_httpx(); from nacos_core.integrations.httpx import ServiceTransport"
+    assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

@@ -61,7 +61,7 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
 def test_program_of_readme_works(tmp_path: Path) -> None:
     program = dict(BLOCK.findall((ROOT / "README.md").read_text()))["python"]
     output = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, text=True, timeout=PATIENCE_S)
-    assert output == "hello\n"
+    assert output == "EUR\nUSD\n10.0.0.7\n"
 
 
 @pytest.mark.parametrize("line", COMMANDS)

@@ -76,6 +76,17 @@ def test_django_reloads_beside_its_node(tmp_path):
         wait_until(lambda: find_worker() not in (None, first))
 
 
+def test_flask_reloads_beside_its_node(tmp_path):
+    start = "import sys, flask, shop\napp = flask.Flask('shop')\napp.wsgi_app = shop.app\n"
+    recipe = start + read_recipe("Flask")[0].replace(
+        "debug=True", "debug=True, port=int(sys.argv[1].partition(':')[2])"
+    )
+    with serve(tmp_path / "app.py", recipe, "app.py") as (_, find_worker):
+        first = wait_until(find_worker)
+        wait_until(lambda: (tmp_path / "shop.py").touch() or find_worker() != first)
+        wait_until(lambda: find_worker() not in (None, first))
+
+
 def test_gunicorn_reloads_beside_its_node(tmp_path):
     words = ("-m", "gunicorn", "shop:app", "--bind")
     with serve(tmp_path / "gunicorn.conf.py", *read_recipe("gunicorn"), *words) as (master, find_worker):

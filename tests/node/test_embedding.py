@@ -298,7 +298,7 @@ async def test_cancelled_block_removes_the_node() -> None:
 
 
 async def test_public_address_without_auth_needs_insecure(tmp_path: Path) -> None:
-    with pytest.raises(nacos_core.SettingsError, match="--insecure"):
+    with pytest.raises(nacos_core.SettingsError, match="insecure=True"):
         async with nacos_core.open_node(host="0.0.0.0", data=tmp_path / "data"):
             pass
     assert not (tmp_path / "data").exists()

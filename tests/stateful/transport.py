@@ -5,13 +5,13 @@ from http.client import HTTPConnection
 from unittest.mock import patch
 
 import anyio
-import httpx
+import httpx2
 
 from support.patience import PATIENCE_S
 
 
 class Transport:
-    """Sends over blocking sockets, which takes half the time of the connection pool of httpx."""
+    """Sends over blocking sockets, which takes half the time of the connection pool of httpx2."""
 
     def __init__(self, server):
         self._server = server
@@ -20,7 +20,7 @@ class Transport:
         self._interrupt = None
 
     def install(self):
-        return patch.object(httpx.AsyncHTTPTransport, "handle_async_request", self._send)
+        return patch.object(httpx2.AsyncHTTPTransport, "handle_async_request", self._send)
 
     def disconnect(self):
         while self._idle:
@@ -59,6 +59,6 @@ class Transport:
         try:
             connection.request(request.method, request.url.raw_path.decode(), request.content or None, request.headers)
             answer = connection.getresponse()
-            return httpx.Response(answer.status, headers=answer.getheaders(), stream=httpx.ByteStream(answer.read()))
+            return httpx2.Response(answer.status, headers=answer.getheaders(), stream=httpx2.ByteStream(answer.read()))
         finally:
             self._idle.append(connection)

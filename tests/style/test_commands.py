@@ -37,4 +37,4 @@ def test_only_older_names_use_a_private_part_of_the_client():
 def test_help_imports_no_client(group):
     words = [sys.executable, "-X", "importtime", "-m", "nacos_core", group, "--help"]
     loaded = subprocess.run(words, capture_output=True, text=True, check=True).stderr.split()
-    assert {"click", "anyio", "httpx", "h11", "h2", "trio", "yaml"} & set(loaded) == {"click"}
+    assert {"click", "anyio", "httpx", "httpx2", "h11", "h2", "trio", "yaml"} & set(loaded) == {"click"}

@@ -7,6 +7,7 @@ import json
 import re
 import runpy
 import subprocess
+import sys
 import tomllib
 from functools import cache
 from importlib import metadata
@@ -192,6 +193,19 @@ def test_runtime_dependencies_are_explained() -> None:
     of_extras = set(python_packages(chain(*project["optional-dependencies"].values())))
     assert explained("Extras") == sorted(of_extras - set(explained("Python")))  # some repeat those of a node
     assert explained("Rust") == sorted(crates("dependencies", "core", "python", "load"))
+
+
+def test_imported_packages_are_declared() -> None:
+    project = read_toml("pyproject.toml")["project"]
+    declared = python_packages(chain(project["dependencies"], *project["optional-dependencies"].values()))
+    statements = r"^\s*(?:from (\w+)[\w.]* import |import (\w+)[\w.]*(?: as \w+)?(?:  #.*)?$)"
+    pattern = re.compile(rf'{statements}|import_module\("(\w+)', re.MULTILINE)
+    found = (pattern.findall(path.read_text()) for path in (ROOT / "python").rglob("*.py"))
+    imported = {"".join(groups) for groups in chain(*found)} - sys.stdlib_module_names - {"nacos_core", "gevent"}
+    renamed = {"dns": "dnspython", "dotenv": "python-dotenv", "ldap": "python-ldap", "yaml": "pyyaml"}
+    renamed["opentelemetry"] = "opentelemetry-api"
+    assert {"httpcore2", "trio"} <= imported
+    assert {renamed.get(each, each.replace("_", "-")) for each in imported} - declared == set()
 
 
 def test_packages_of_the_console_are_explained() -> None:

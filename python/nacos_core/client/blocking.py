@@ -319,6 +319,8 @@ class BlockingClient:
     _older: LazyPart["BlockingOlderNames"] = LazyPart("older_names", "OlderNames")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
+        if not callable(open):
+            raise TypeError("create a client with nacos_core.connect(ADDRESS)")
         self._open = open
         self._lock = threads.new_lock()
         self._is_closed = False

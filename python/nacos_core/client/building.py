@@ -9,11 +9,12 @@ from typing import Final, Generic, NamedTuple, TypeVar
 from nacos_core.client import documents, reasons
 from nacos_core.client.binding.binder import Binder, Entry, Remark
 from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.notes import Note
+from nacos_core.client.binding.notes import ABOUT_SPRING, Note
 from nacos_core.client.binding.placeholders import Placeholders
 from nacos_core.client.binding.profiles import Profiles, has_import, is_directive
 from nacos_core.client.binding.shapes import Record, Shapes
 from nacos_core.client.binding.validation import make_validator, remove_options
+from nacos_core.client.binding.variables import VariableNames
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.errors import SettingsError
@@ -23,6 +24,8 @@ Value = TypeVar("Value")
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
 _TOO_LARGE: Final = "it is too large for typed settings"
+_OF_PYTHON: Final = ("toml", "env")
+"""Formats that no Spring application shares, unless the program says so."""
 _HINTS: Final = {
     Note.PLACEHOLDER: "; {} has a placeholder, which needs spring=True",
     Note.UNRESOLVED: "; a placeholder of {} has no value and no default",
@@ -39,6 +42,7 @@ class _Source(NamedTuple):
     place: str
     number: int
     """From 1; 0 if the content has no other document."""
+    format: str
     properties: documents.Document
 
 
@@ -79,7 +83,9 @@ class Builder(Generic[Value]):
         if profiles is not None and not is_list:
             raise SettingsError(f"profiles must be a name, or a list of names, got {profiles!r}")
         self._validate = make_validator(schema)
-        self._shapes = Shapes(getattr(schema, "_settings_class", schema))  # of the source for pydantic-settings
+        declared = getattr(schema, "_settings_class", schema)  # of the source for pydantic-settings
+        self._shapes = Shapes(declared)
+        self._variable_names = VariableNames(declared, self._shapes.root, section)
         self._schema, self._section, self._format = schema, section, format
         self._spring, self._profiles = spring, profiles
         self._warned: set[_Warning] = set()
@@ -116,7 +122,9 @@ class Builder(Generic[Value]):
             return _refuse(place, error, _TOO_LARGE if budget.is_exceeded else reason)
         except Exception as error:  # such as that of an enum with its own lookup; it must not end the reloading
             return _refuse_for_class(place, error)
-        warnings += [_Warning(note, chosen[number].place, *names) for note, number, *names in binder.remarks]
+        for note, number, *names in binder.remarks:
+            if self._spring or note not in ABOUT_SPRING or chosen[number].format not in _OF_PYTHON:
+                warnings.append(_Warning(note, chosen[number].place, *names))
         if self._shapes.has_settings_class:
             warnings += [_Warning(Note.OPTION, place, each) for each in sorted(remove_options(document))]
         value = self._create(document, place, binder.remarks)
@@ -134,12 +142,12 @@ class Builder(Generic[Value]):
         except InvalidSettings as error:
             return _refuse(place, error, "its format is unknown", layer)
         try:
-            found = documents.parse(config.text, format, budget)
+            found = documents.parse(config.text, format, budget, self._variable_names)
         except InvalidSettings as error:
             return _refuse(
                 place, error, _TOO_LARGE if budget.is_exceeded else reasons.explain_syntax(error, format), layer
             )
-        return [_Source(place, number if len(found) > 1 else 0, each) for number, each in enumerate(found, 1)]
+        return [_Source(place, number if len(found) > 1 else 0, format, each) for number, each in enumerate(found, 1)]
 
     def _choose(self, sources: list[_Source], warnings: list[_Warning], budget: Budget) -> list[_Source]:
         """Return the documents that apply."""

@@ -9,9 +9,11 @@ from typing import Final, TypeAlias, get_args
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
+from nacos_core.client.binding.shapes import FREE
+from nacos_core.client.binding.variables import VariableNames, read_variables
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Format
-from nacos_core.formats.content_types import format_of
+from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, is_env_name
 from nacos_core.formats.documents import load_json, load_toml
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import Entry, read_entries
@@ -20,6 +22,7 @@ Document: TypeAlias = list[Property]
 
 FORMATS: Final[tuple[str, ...]] = get_args(Format)
 _PARSER_WORK: Final[dict[str, dict[str, float]]] = {
+    "env": {"": 0.05, "\r\n": 25, "\\": 2},
     "json": {"": 0.01, ",[{": 2},
     "properties": {"": 0.05, "\r\n": 7, "\\": 2},
     "toml": {"": 0.2, "\n\\": 1, ",=[{.": 8},
@@ -33,19 +36,22 @@ def choose_format(data_id: str, type: str) -> str:
     format = format_of(data_id, type, name_decides_for=FORMATS)
     if format in FORMATS:
         return format
+    if format == DEFAULT_TYPE and is_env_name(data_id):
+        return ENV_TYPE
     raise InvalidSettings(
         f"its format is unknown: give it an extension or a type, or pass format= ({'|'.join(FORMATS)})"
     )
 
 
-def parse(text: str, format: str, budget: Budget) -> list[Document]:
-    """Return the documents of a content that have properties."""
+def parse(text: str, format: str, budget: Budget, names: VariableNames | None = None) -> list[Document]:
+    """Return the documents of a content that have properties. ``names`` is for an env file; None: they stay whole."""
     text = text.removeprefix("\ufeff")
-    for characters, work in _PARSER_WORK[format].items():
-        budget.spend(work * (sum(map(text.count, characters)) if characters else len(text)))
+    _pay_parser(text, format, budget)
     try:
         if format == "properties":
             return _collect(map(_list_properties, read_entries(text)), budget)
+        if format == ENV_TYPE:
+            return _collect([_list_variables(text, names or VariableNames(dict, FREE, ""), budget)], budget)
         parsers: dict[str, Callable[[str], list[object]]]
         parsers = {"yaml": partial(_parse_yaml, budget=budget), "json": _parse_json, "toml": _parse_toml}
         roots = parsers[format](text)
@@ -60,6 +66,11 @@ def parse(text: str, format: str, budget: Budget) -> list[Document]:
         raise InvalidSettings(f"it is not valid {format.upper()}: {error}") from None
     except (ValueError, OverflowError, RecursionError):
         raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
+
+
+def _pay_parser(text: str, format: str, budget: Budget) -> None:
+    for characters, work in _PARSER_WORK[format].items():
+        budget.spend(work * (sum(map(text.count, characters)) if characters else len(text)))
 
 
 def _collect(found: Iterable[Iterable[Property]], budget: Budget) -> list[Document]:
@@ -105,6 +116,27 @@ def _list_properties(entries: list[Entry]) -> Iterator[Property]:
         for each in entry.expand():
             text = each.trimmed
             yield Property(_split_property(each.name), Scalar(text, text, each.value), is_typed=False)
+
+
+def _list_variables(text: str, names: VariableNames, budget: Budget) -> Iterator[Property]:
+    for name, value in read_variables(text, budget).items():
+        if steps := _limit(tuple(Step(each, key=Scalar.of(each)) for each in names.split(name, value))):
+            if value is None or value == names.none_text:
+                yield Property(steps, _to_scalar(None))
+            else:
+                yield Property(steps, Scalar.of(value), as_json=_decode_json(steps, value, budget))
+
+
+def _decode_json(steps: tuple[Step, ...], text: str, budget: Budget) -> tuple[Property, ...]:
+    """Return the properties of a variable that holds a list or a mapping in JSON; none for any other text."""
+    if not text.lstrip().startswith(("[", "{")):
+        return ()
+    _pay_parser(text, "json", budget)
+    try:
+        tree = load_json(text, _read_float)
+    except Malformed:
+        return ()
+    return tuple(_collect([_flatten(steps, tree, _split_key)], budget)[0])
 
 
 def _split_property(name: str) -> tuple[Step, ...]:

@@ -58,8 +58,8 @@ class Login:
         timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
         origin: str = "",
     ) -> None:
-        if password:  # load httpx now: no request has to wait for the import, and no forked process finds it half done
-            import_module("httpcore")
+        if password:  # load httpx2 now: no request has to wait for the import, and no forked process finds it half done
+            import_module("httpcore2")
             import_module("nacos_core.client.http.location")
             import_module("nacos_core.client.http.exchange")
 

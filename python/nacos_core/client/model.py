@@ -21,7 +21,7 @@ class Config(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     content: str
     """The same as ``text``."""
     type: str
-    """text, json, xml, yaml, html, properties or toml."""
+    """text, json, xml, yaml, html, properties, toml or env."""
     md5: str
     last_modified_ms: int
     encrypted_data_key: str = ""
@@ -51,4 +51,4 @@ class Refusal(NamedTuple):
     """The configuration that is invalid by itself."""
 
 
-Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]
+Format: TypeAlias = Literal["yaml", "json", "toml", "properties", "env"]

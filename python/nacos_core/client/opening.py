@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from contextlib import aclosing, asynccontextmanager
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import anyio
 from anyio.abc import TaskGroup
@@ -68,6 +68,11 @@ class Client:
     webhooks: LazyPart["Webhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["Cluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["Backups"] = LazyPart("backups", "Backups")
+
+    def __new__(cls, *arguments: object, **named: object) -> Self:
+        if len(arguments) == 1 or "servers" in named or not (arguments or named):
+            raise TypeError("create a client with nacos_core.connect(ADDRESS), or with nacos_core.open_client(ADDRESS)")
+        return super().__new__(cls)
 
     def __init__(self, config: Configurations, naming: Services, session: Session, namespace: str) -> None:
         self.config = config

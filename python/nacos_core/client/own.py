@@ -2,10 +2,14 @@
 
 from contextlib import AbstractAsyncContextManager
 from functools import partial
+from inspect import get_annotations
 
 from nacos_core import limits
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.client.labels import connection_labels
+from nacos_core.client.locks import LockClient
 from nacos_core.client.login import Login
 from nacos_core.client.opening import Client, import_all, run_client
 from nacos_core.client.servers import parse_servers
@@ -42,6 +46,12 @@ def open_own(own: OwnServers, options: ClientOptions) -> AbstractAsyncContextMan
         request_timeout_seconds=seconds,
         labels=connection_labels(options.get("application"), options.get("labels")),
     )
+
+
+def has_name(part: str, name: str) -> bool:
+    """Return whether a part of the client has a public name; without a part, the client itself."""
+    owner = {"config": Configurations, "naming": Services, "locks": LockClient}.get(part, Client)
+    return any(name in vars(each) or name in get_annotations(each) for each in owner.__mro__)
 
 
 def connect_own(own: OwnServers, options: ClientOptions) -> BlockingClient:

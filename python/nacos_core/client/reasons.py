@@ -19,7 +19,7 @@ _EXPECTED: Final = re.compile(
 
 def explain_syntax(error: Exception, format: str) -> str:
     """Return the reason for a content that cannot be parsed."""
-    line = re.search(r"\bline (\d{1,7}),? column \d+", str(error))
+    line = re.search(r"\bline (\d{1,7})(?:,? column \d+| is not NAME=VALUE)", str(error))
     return f"cannot be read as {format}" + (f", line {line[1]}" if line else "")
 
 

@@ -1,6 +1,7 @@
 """Keep one connection to one of the servers, and connect again when it ends."""
 
 import logging
+import os
 import random
 import ssl
 from collections.abc import Callable, Mapping, Sequence
@@ -20,6 +21,7 @@ from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -552,7 +554,7 @@ class Session:
                     "tenant": self._namespace,
                     # Nacos accepts registrations and subscriptions only with exactly this value. It ignores the label
                     # for configurations.
-                    "labels": self._labels | {"source": "sdk", "module": "naming"},
+                    "labels": self._labels | self._mark_as_own(server) | {"source": "sdk", "module": "naming"},
                     "abilityTable": {"fuzzyWatch": True},
                 }
                 connection.open_push_stream(setup)
@@ -566,6 +568,10 @@ class Session:
         except TimeoutError:
             raise Unreachable(f"connected, but got no response within {self._setup_seconds:g} s") from None
         raise Unreachable("the server did not register the connection")
+
+    def _mark_as_own(self, server: ServerAddress) -> dict[str, str]:
+        node_id = EMBEDDED_NODES.get((os.getpid(), server.http_port))
+        return {OWN_LABEL: node_id} if node_id and len(self.servers) == 1 else {}
 
     async def _check(self, connection: Connection, type: str) -> None:
         body = await connection.call(type, {"module": "internal"}, {}, is_urgent=True)

@@ -135,7 +135,7 @@ class Thread:
         """The id of the thread, if it has had greenlets."""
         if may_be_patched():
             # The login needs it. It imports trio, which starts a process; gevent allows that only in the main thread.
-            import_module("httpcore")
+            import_module("httpcore2")
             _prepare_hubs()
             _original(_thread, "start_new_thread")(self._run, (run,))
         else:

@@ -2,7 +2,12 @@
 
 import os
 from collections.abc import Mapping
-from typing import NamedTuple, TypedDict
+from typing import Final, NamedTuple, TypedDict
+
+OWN_LABEL: Final = "nacos-core.own"
+"""Marks a client that knows only a node of its own process, and so cannot move. Its value is the node's id."""
+EMBEDDED_NODES: Final[dict[tuple[int, int], str]] = {}
+"""The ids of the embedded nodes that run, by process id and HTTP port."""
 
 
 class OwnServers(NamedTuple):

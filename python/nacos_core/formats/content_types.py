@@ -23,9 +23,13 @@ def type_of_name(data_id: str) -> str:
 
 def type_of_new_template(data_id: str, type: str) -> str:
     """Return the type for a content that becomes a template, and would otherwise keep this type."""
+    return ENV_TYPE if is_env_name(data_id) and format_of(data_id, type) == DEFAULT_TYPE else type
+
+
+def is_env_name(data_id: str) -> bool:
+    """Return whether a data id is that of an env file, such as ``app.env`` or ``.env.prod``."""
     name = data_id.lower()
-    is_env = name.endswith(".env") or name.startswith(".env.")
-    return ENV_TYPE if is_env and format_of(data_id, type) == DEFAULT_TYPE else type
+    return name.endswith(".env") or name.startswith(".env.")
 
 
 def format_of(data_id: str, type: str, *, name_decides_for: Collection[str] = ()) -> str:

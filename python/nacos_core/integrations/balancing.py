@@ -52,7 +52,9 @@ class Balancer:
         error_type: type[NoInstance],
     ) -> None:
         if not isinstance(client, BlockingClient | Client):
-            raise SettingsError(f"client must come from connect or open_client, got {type(client).__name__}")
+            raise SettingsError(
+                f"client must come from connect, open_client or node.client(), got {type(client).__name__}"
+            )
         if attempts < 1:
             raise SettingsError(f"attempts must be at least 1, got {attempts}")
         self.client, self.attempts, self.error_type = client, attempts, error_type

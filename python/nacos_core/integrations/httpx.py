@@ -1,11 +1,17 @@
-"""Calls by service name with httpx (docs/reference/python.md)."""
+"""Calls by service name with httpx, and with its fork httpx2 (docs/reference/python.md).
+
+The two have the same names, but share no class. So a request decides which library sends it, and the errors of this
+module belong to both.
+"""
 
 import ssl
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Final
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, overload
 
 import httpx
+import httpx2
 
 from nacos_core.client import Client
 from nacos_core.client.blocking import BlockingClient
@@ -15,28 +21,55 @@ from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
 from nacos_core.integrations.balancing import Balancer, Call, Failure
 
-_LIMITS: Final = httpx.Limits(max_connections=100, max_keepalive_connections=20, keepalive_expiry=1.5)
+Library: TypeAlias = Any
+"""One of the two modules."""
+Request: TypeAlias = httpx.Request | httpx2.Request
+Response: TypeAlias = httpx.Response | httpx2.Response
+Transport: TypeAlias = httpx.BaseTransport | httpx.AsyncBaseTransport | httpx2.BaseTransport | httpx2.AsyncBaseTransport
+
+_LIBRARIES: Final[tuple[Library, ...]] = tuple(dict.fromkeys((httpx, httpx2)))
+"""After ``httpx2.alias_httpx``, they are one module."""
+_LIMITS: Final = {"max_connections": 100, "max_keepalive_connections": 20, "keepalive_expiry": 1.5}
 """gunicorn closes an idle connection after 2 s and uvicorn after 5 s. A POST that is sent at that moment would fail."""
 
+if TYPE_CHECKING:
+    from httpx import AsyncByteStream as _ByteStream
+    from httpx import ConnectError as _ConnectError
+    from httpx import ReadError as _ReadError
+    from httpx import TransportError as _TransportError
 
-class NoInstance(balancing.NoInstance, httpx.ConnectError):
+    class _Transport(  # type: ignore[misc]  # the overloads below fit both
+        httpx.BaseTransport, httpx.AsyncBaseTransport, httpx2.BaseTransport, httpx2.AsyncBaseTransport
+    ): ...
+
+else:
+
+    def _unite(*names: str) -> type:
+        bases = tuple(getattr(library, name) for library in _LIBRARIES for name in names)
+        return type(names[0], bases, {"__module__": httpx.__name__})
+
+    _Transport, _ByteStream = _unite("BaseTransport", "AsyncBaseTransport"), _unite("AsyncByteStream")
+    _TransportError, _ConnectError, _ReadError = map(_unite, ("TransportError", "ConnectError", "ReadError"))
+
+
+class NoInstance(balancing.NoInstance, _ConnectError):
     """A service has no usable instance, or its instances are not known. Nothing was sent."""
 
 
-class InvalidCall(SettingsError, httpx.TransportError):
+class InvalidCall(SettingsError, _TransportError):
     """The host may be a service or a web site, or the transport does not fit the call. Nothing was sent."""
 
 
-class _TlsError(httpx.ReadError, ssl.SSLError):
+class _TlsError(_ReadError, ssl.SSLError):
     """An error of TLS after the handshake, which the asynchronous transport of httpx does not translate."""
 
     __str__ = Exception.__str__
 
 
-class _TranslatedBody(httpx.AsyncByteStream):
+class _TranslatedBody(_ByteStream):
     """The body of a response, whose errors of TLS are those of httpx."""
 
-    def __init__(self, stream: httpx.AsyncByteStream) -> None:
+    def __init__(self, stream: httpx.AsyncByteStream | httpx2.AsyncByteStream) -> None:
         self._stream = stream
 
     async def __aiter__(self) -> AsyncIterator[bytes]:
@@ -66,28 +99,28 @@ class _NamedHost(bytes):
     __hash__ = bytes.__hash__
 
 
-class _NamedUrl(httpx.URL):
-    def __init__(self, url: httpx.URL, name: str) -> None:
-        super().__init__(url)
-        self._named_host = _NamedHost(url.raw_host)
-        self._named_host.name = name
+class _NamedUrl:
+    """Goes in front of the class for URLs of a library."""
 
-    @property
-    def raw_host(self) -> bytes:
-        return self._named_host
+    raw_host = _NamedHost()
 
 
-class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
-    """A transport for ``httpx.Client`` and ``httpx.AsyncClient`` that sends ``http://SERVICE/path`` to an instance.
+@cache
+def _find_named_url(library: Library) -> type[Any]:
+    return type("URL", (_NamedUrl, library.URL), {})
+
+
+class ServiceTransport(_Transport):
+    """A transport for the clients of httpx and httpx2 that sends ``http://SERVICE/path`` to an instance.
 
     Args:
-        client: a client of ``connect``. With ``httpx.AsyncClient``, it may also be one of ``open_client``.
+        client: a blocking client. With ``AsyncClient``, it may also be an asynchronous one.
         group: the group of the services.
         services: names that a URL cannot express: with capitals or dots, or ``GROUP@@NAME``. A mapping gives each
             name a host of your choice.
         prefer_cluster: use other clusters only if this one has no working instance.
         attempts: maximum number of attempts for a request.
-        transport: sends the requests, for example ``httpx.HTTPTransport(verify=context)``. None: httpx's default.
+        transport: sends the requests, for example ``httpx.HTTPTransport(verify=context)``. None: the library's default.
     """
 
     def __init__(
@@ -98,32 +131,33 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
         services: Iterable[str] | Mapping[str, str] = (),
         prefer_cluster: str | None = None,
         attempts: int = 3,
-        transport: httpx.BaseTransport | httpx.AsyncBaseTransport | None = None,
+        transport: Transport | None = None,
     ) -> None:
         self._balancer = Balancer(
             client, group, services, prefer_cluster=prefer_cluster, attempts=attempts, error_type=NoInstance
         )
-        self._blocking = self._asynchronous = transport
-        if transport is None:
-            context = httpx.create_ssl_context()
-            self._blocking = httpx.HTTPTransport(verify=context, limits=_LIMITS)
-            self._asynchronous = httpx.AsyncHTTPTransport(verify=context, limits=_LIMITS)
+        self._transports: list[Any] = [transport] if transport else list(_open_defaults())
 
-    def handle_request(self, request: httpx.Request) -> httpx.Response:
-        """Send a request of ``httpx.Client``."""
-        if not isinstance(self._blocking, httpx.BaseTransport):
-            raise InvalidCall("httpx.Client needs a blocking transport, such as httpx.HTTPTransport")
+    @overload
+    def handle_request(self, request: httpx.Request) -> httpx.Response: ...
+    @overload
+    def handle_request(self, request: httpx2.Request) -> httpx2.Response: ...
+    def handle_request(self, request: Request) -> Any:
+        """Send a request of ``Client``."""
+        library = _find_library(request)
+        need = "{0}.Client needs a blocking transport, such as {0}.HTTPTransport"
+        transport = self._choose(library.BaseTransport, need)
         self._balancer.notice_fork(self.close)
         with _translate_errors():
             if (call := self._start_call(request)) is None:
-                return self._blocking.handle_request(request)
+                return transport.handle_request(request)
             call.find()
         while True:
             try:
                 with _translate_errors():
-                    response = self._blocking.handle_request(_direct(request, call))
-            except httpx.TransportError as error:
-                if not _retry_after(error, call):
+                    response = transport.handle_request(_direct(request, call))
+            except library.TransportError as error:
+                if not _retry_after(library, error, call):
                     call.explain(error)
                     raise
             else:
@@ -131,42 +165,66 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
                     return _restore(response, call)
                 response.close()
 
-    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
-        """Send a request of ``httpx.AsyncClient``."""
-        if not isinstance(self._asynchronous, httpx.AsyncBaseTransport):
-            raise InvalidCall("httpx.AsyncClient needs an asynchronous transport, such as httpx.AsyncHTTPTransport")
+    @overload
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response: ...
+    @overload
+    async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response: ...
+    async def handle_async_request(self, request: Request) -> Any:
+        """Send a request of ``AsyncClient``."""
+        library = _find_library(request)
+        need = "{0}.AsyncClient needs an asynchronous transport, such as {0}.AsyncHTTPTransport"
+        transport = self._choose(library.AsyncBaseTransport, need)
         with _translate_errors():
             if (call := self._start_call(request)) is None:
-                return await self._asynchronous.handle_async_request(request)
+                return await transport.handle_async_request(request)
             await call.find_async()
         while True:
             try:
                 with _translate_errors():
-                    response = await self._asynchronous.handle_async_request(_direct(request, call))
-            except httpx.TransportError as error:
-                if not _retry_after(error, call):
+                    response = await transport.handle_async_request(_direct(request, call))
+            except library.TransportError as error:
+                if not _retry_after(library, error, call):
                     call.explain(error)
                     raise
             else:
                 if not call.retry_after_status(response.status_code):
-                    if isinstance(response.stream, httpx.AsyncByteStream):
+                    if isinstance(response.stream, library.AsyncByteStream):
                         response.stream = _TranslatedBody(response.stream)
                     return _restore(response, call)
                 await response.aclose()
 
     def close(self) -> None:
         """Close the connections to instances. The Nacos client stays open."""
-        if isinstance(self._blocking, httpx.BaseTransport):
-            self._blocking.close()
+        for each in self._transports:
+            if isinstance(each, httpx.BaseTransport | httpx2.BaseTransport):
+                each.close()
 
     async def aclose(self) -> None:
         """Close the connections to instances. The Nacos client stays open."""
-        if isinstance(self._asynchronous, httpx.AsyncBaseTransport):
-            await self._asynchronous.aclose()
+        for each in self._transports:
+            if isinstance(each, httpx.AsyncBaseTransport | httpx2.AsyncBaseTransport):
+                await each.aclose()
 
-    def _start_call(self, request: httpx.Request) -> Call | None:
-        url, can_resend = request.url, isinstance(request.stream, httpx.ByteStream)
+    def _choose(self, kind: type, need: str) -> Any:
+        for each in self._transports:
+            if isinstance(each, kind):
+                return each
+        raise InvalidCall(need.format(kind.__module__.partition(".")[0]))
+
+    def _start_call(self, request: Request) -> Call | None:
+        url, can_resend = request.url, isinstance(request.stream, httpx.ByteStream | httpx2.ByteStream)
         return self._balancer.start_call(url.scheme, url.host, url.port, request.method, can_resend=can_resend)
+
+
+def _open_defaults() -> Iterator[Transport]:
+    """Yield the transports of both libraries now, because loading their certificates would block an event loop."""
+    for library in _LIBRARIES:
+        options = {"verify": library.create_ssl_context(), "limits": library.Limits(**_LIMITS)}
+        yield from (library.HTTPTransport(**options), library.AsyncHTTPTransport(**options))
+
+
+def _find_library(request: Request) -> Library:
+    return httpx2 if isinstance(request, httpx2.Request) else httpx
 
 
 @contextmanager
@@ -177,30 +235,32 @@ def _translate_errors() -> Iterator[None]:
         raise InvalidCall(str(error)) from None
     except ssl.SSLError as error:
         raise _TlsError(str(error)) from error
-    except httpx.NetworkError as error:
+    except (httpx.NetworkError, httpx2.NetworkError) as error:
         error.args = (reason_of(error),)  # on trio, an error of TLS has no text
         raise
 
 
-def _direct(request: httpx.Request, call: Call) -> httpx.Request:
+def _direct(request: Request, call: Call) -> Any:
     """Return a copy for the chosen instance."""
-    target = call.target
+    library, target = _find_library(request), call.target
     if not target.is_valid:
         raise call.refuse_address()
     try:
         url = request.url.copy_with(scheme=target.scheme, host=target.address[0], port=target.address[1])
-    except httpx.InvalidURL as error:
+    except library.InvalidURL as error:
         raise call.refuse_address() from error
     extensions = {"sni_hostname": target.name, **request.extensions}
-    copy = httpx.Request(request.method, url, headers=request.headers, stream=request.stream, extensions=extensions)
+    copy = library.Request(request.method, url, headers=request.headers, stream=request.stream, extensions=extensions)
     if target.is_addressed and copy.headers.get("Host") == request.url.netloc.decode():
         copy.headers["Host"] = url.netloc.decode()
     if target.scheme in ("https", "wss"):
-        copy.url = _NamedUrl(url, extensions["sni_hostname"])
+        copy.url = _find_named_url(library)(url)
+        copy.url.raw_host = _NamedHost(url.raw_host)
+        copy.url.raw_host.name = extensions["sni_hostname"]
     return copy
 
 
-def _restore(response: httpx.Response, call: Call) -> httpx.Response:
+def _restore(response: Response, call: Call) -> Response:
     if response.has_redirect_location:
         location = response.headers["Location"]
         if (restored := call.restore_location(location)) != location:
@@ -214,15 +274,15 @@ def _is_about_certificate(error: BaseException | None) -> bool:
     return error is not None
 
 
-def _retry_after(error: httpx.TransportError, call: Call) -> bool:
+def _retry_after(library: Library, error: Exception, call: Call) -> bool:
     match error:
-        case httpx.ConnectError() if _is_about_certificate(error):
+        case library.ConnectError() if _is_about_certificate(error):
             return call.retry_after(Failure.CERTIFICATE)
-        case httpx.ConnectError() | httpx.ConnectTimeout():
+        case library.ConnectError() | library.ConnectTimeout():
             return call.retry_after(Failure.NOT_SENT)
-        case httpx.NetworkError() | httpx.RemoteProtocolError():
+        case library.NetworkError() | library.RemoteProtocolError():
             return call.retry_after(Failure.BROKEN)
-        case httpx.ReadTimeout() | httpx.WriteTimeout():
+        case library.ReadTimeout() | library.WriteTimeout():
             return call.retry_after(Failure.SLOW)
         case _:
             return False  # not the fault of the instance

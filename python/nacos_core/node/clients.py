@@ -22,7 +22,26 @@ def describe_own(settings: Settings, ports: Iterable[int | None], generated_pass
     return OwnServers([f"{origin}:{port}" for port in ports if port], settings.tls_cert, password)
 
 
-class WithClient(ABC):
+class PointsToClient:
+    """An object on which users try the names of the client."""
+
+    _part = ""
+    """The part of the client that it resembles; empty: the client itself."""
+
+    if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
+
+        def __getattr__(self, name: str) -> object:
+            text = f"{type(self).__name__!r} object has no attribute {name!r}"
+            if not name.startswith("_"):
+                from nacos_core.client.own import has_name
+
+                if has_name(self._part, name):
+                    path = ".".join(filter(None, ("client", self._part, name)))
+                    text += f": open the client with node.client(), and use {path}"
+            raise AttributeError(text)
+
+
+class WithClient(PointsToClient, ABC):
     """Nodes in a program on trio or asyncio."""
 
     @abstractmethod
@@ -36,7 +55,7 @@ class WithClient(ABC):
         return open_own(self._describe(), options)
 
 
-class WithBlockingClient:
+class WithBlockingClient(PointsToClient):
     """Nodes in a program without an event loop."""
 
     def __init__(self, nodes: WithClient, namespace: str = "") -> None:

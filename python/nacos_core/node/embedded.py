@@ -1,4 +1,4 @@
-"""Naming, configurations and locks for the program that embeds a node. They work without sockets."""
+"""The direct way to the naming, configurations and locks of an embedded node: without a socket or a login."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -26,6 +26,7 @@ from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
+from nacos_core.node.clients import PointsToClient
 from nacos_core.node.visits import Visited, awaited, called, watched
 
 if TYPE_CHECKING:
@@ -37,8 +38,10 @@ _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
 
 
-class Naming(Visited):
+class Naming(Visited, PointsToClient):
     """Service registration and discovery. Ephemeral instances registered here exist as long as the node."""
+
+    _part = "naming"
 
     def __init__(self, host: "Host") -> None:
         super().__init__()
@@ -192,8 +195,10 @@ class Naming(Visited):
         self._process_events()
 
 
-class ConfigService(Visited):
+class ConfigService(Visited, PointsToClient):
     """Publishes, reads and watches configurations."""
+
+    _part = "config"
 
     def __init__(self, host: "Host") -> None:
         super().__init__()
@@ -306,8 +311,10 @@ class ConfigService(Visited):
             self._pushes.unwatch("config", key, value)
 
 
-class LockService(Visited):
+class LockService(Visited, PointsToClient):
     """Cluster-wide locks. They are not re-entrant. Only the fencing token identifies who acquired a lock."""
+
+    _part = "locks"
 
     def __init__(self, host: "Host") -> None:
         super().__init__()

@@ -5,7 +5,7 @@ import socket
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from itertools import islice
-from typing import Final
+from typing import Final, Protocol, TypeAlias
 
 import trio
 
@@ -24,6 +24,15 @@ from nacos_core.system.supervision import only_error
 RESERVATION_OFFSET: Final = 3
 """A socket on this further port tells the other clusters of the machine that the ports of a node are taken."""
 _PORT_OFFSETS: Final = (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET, RESERVATION_OFFSET)
+
+
+class _AnyNode(Protocol):
+    @property
+    def settings(self) -> Settings: ...
+
+
+Member: TypeAlias = int | _AnyNode
+"""A node of a cluster, blocking or not, or its number."""
 
 
 class EmbeddedCluster(Visited, WithClient):
@@ -48,8 +57,10 @@ class EmbeddedCluster(Visited, WithClient):
         generated = next(filter(None, (node.generated_password for node in self.nodes)), None)
         return describe_own(self._settings[0], (each.port for each in self._settings), generated)
 
-    def __getitem__(self, number: int) -> Node:
+    def __getitem__(self, number: Member) -> Node:
         """Return a running node. Raise KeyError if it is not running."""
+        if (number := self.number_of(number)) not in self._running:
+            raise KeyError(f"node {number} is not running")
         return self._running[number][0]
 
     @property
@@ -90,22 +101,26 @@ class EmbeddedCluster(Visited, WithClient):
         following = sum(node.raft.leader_id == leader.identity.node_id for node in self.nodes)
         return leader if following > len(self._settings) // 2 else None
 
-    def number_of(self, node: Node) -> int:
-        """Return the number of a running node."""
-        return next(number for number, (running, _, _) in self._running.items() if running is node)
+    def number_of(self, node: Member) -> int:
+        """Return the number of a node, also of a killed one. Raise KeyError if this cluster has no such node."""
+        port = None if isinstance(node, int) else getattr(getattr(node, "settings", None), "port", None)
+        for number, settings in enumerate(self._settings):
+            if node == number or (port is not None and port == settings.port):
+                return number
+        raise KeyError(f"{node!r} is no node of this cluster: give a node, or a number below {len(self._settings)}")
 
     @awaited
-    async def kill(self, number: int) -> None:
+    async def kill(self, number: Member) -> None:
         """Stop a node as if its process had been killed: it hands nothing over and notifies no other node."""
-        node, scope, ended = self._running.pop(number)
+        node, scope, ended = self._running.pop(self.number_of(self[number]))
         node.abandon()
         scope.cancel()
         await ended.wait()
 
     @awaited
-    async def restart(self, number: int) -> Node:
+    async def restart(self, number: Member) -> Node:
         """Restart a node with its data. If it is running, kill it first."""
-        if number in self._running:
+        if self.number_of(number) in self._running:
             await self.kill(number)
         return await self.start(number)
 
@@ -117,19 +132,21 @@ class EmbeddedCluster(Visited, WithClient):
             trio.TooSlowError: the cluster was not ready in time.
         """
         for number in range(len(self._settings)):
-            await self.start(number)
+            if number not in self._running:
+                await self.start(number)
         await self.leader()
         with trio.fail_after(10):
             while not all(node.is_serving for node in self.nodes):  # noqa: ASYNC110 - nodes have no common event
                 await trio.sleep(0.01)
 
     @awaited
-    async def start(self, number: int) -> Node:
+    async def start(self, number: Member) -> Node:
         """Start a node and return it when its ports are bound.
 
         Raises:
             StartError: the node cannot start. The others keep running.
         """
+        number = self.number_of(number)
         started: list[Node] = []
         failures: list[StartError] = []
         bound = trio.Event()

@@ -12,7 +12,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core._core import LogFull
-from nacos_core.common.own_servers import OwnServers
+from nacos_core.common.own_servers import EMBEDDED_NODES, OwnServers
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StoreDamaged
 from nacos_core.node import healing, operations
@@ -23,7 +23,7 @@ from nacos_core.node.founding import check_incarnation
 from nacos_core.node.parts import NodeParts
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.scrubbing import Scrubber
-from nacos_core.node.stopping import drain, hand_over_leadership
+from nacos_core.node.stopping import drain, hand_over_leadership, withdraw_own_clients
 from nacos_core.node.visits import Visited, awaited
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VersionState
@@ -57,11 +57,15 @@ class Node(NodeParts, Visited, WithClient):
         self._process_id = os.getpid()
         self._is_stopping = False
         self._is_abandoned = False
+        self._is_drained = False
         self.generated_password: str | None = None
         """Password of the administrator, if this start generated it. It is not stored anywhere else."""
         self.naming = Naming(self._host)
         self.config = ConfigService(self._host)
         self.locks = LockService(self._host)
+        if runtime.shares_interpreter and self.http_port is not None:
+            EMBEDDED_NODES[self._process_id, self.http_port] = self.identity.node_id
+            resources.callback(EMBEDDED_NODES.pop, (self._process_id, self.http_port), None)
 
     def __repr__(self) -> str:
         place = "without sockets" if self.http_port is None else self.address
@@ -164,8 +168,18 @@ class Node(NodeParts, Visited, WithClient):
 
     @awaited
     async def drain(self) -> None:
-        """Prepare the stop: pass the leadership and all clients to other members, if there are any, within 10 s."""
-        await drain(self._host, self._reactor, self._listeners)
+        """Begin the stop now, as the end of the block does. The node cannot serve clients afterwards.
+
+        Withdraw the program's own instances, and pass the leadership and all other clients to other members, if there
+        are any. This takes at most 10 s.
+        """
+        if os.getpid() != self._process_id or self._is_abandoned:
+            return
+        self.naming.close()
+        withdraw_own_clients(self._host)
+        if not self._is_drained:
+            is_embedded = self._runtime.shares_interpreter
+            self._is_drained = await drain(self._host, self._reactor, self._listeners, is_embedded=is_embedded)
 
     async def serve_stream(
         self, stream: trio.abc.Stream, *, grpc: bool = False, remote_ip: str = "127.0.0.1", remote_port: int = 0
@@ -278,7 +292,8 @@ class Node(NodeParts, Visited, WithClient):
         """
         if os.getpid() != self._process_id:
             return  # in a fork of the process that runs the node
-        await hand_over_leadership(self._raft)
+        if not self._is_abandoned:
+            await hand_over_leadership(self._raft)
         self._leave()
         if self._cluster is not None:
             await self._cluster.drain()

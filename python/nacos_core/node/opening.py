@@ -4,19 +4,22 @@ import logging
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, AsyncContextDecorator, asynccontextmanager
 from pathlib import Path
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar, Unpack
 
 import trio
 
 from nacos_core.errors import SettingsError
+from nacos_core.node.arguments import naming_arguments
 from nacos_core.node.background import Background
-from nacos_core.node.clients import WithBlockingClient
+from nacos_core.node.blocking import BlockingCluster as BlockingCluster
+from nacos_core.node.blocking import BlockingNode as BlockingNode
 from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
 from nacos_core.node.node import Node
-from nacos_core.node.running import run_node
+from nacos_core.node.running import embed_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.start_watch import StartWatch
 from nacos_core.settings import Auth, Settings, from_arguments
+from nacos_core.settings.arguments import ClusterArguments, NodeArguments
 from nacos_core.system.forks import open_temporary_folder
 from nacos_core.system.logs import log_to_stderr
 
@@ -24,7 +27,7 @@ Opened = TypeVar("Opened")
 Blocking = TypeVar("Blocking")
 
 _EMBEDDED: Final = Runtime(shares_interpreter=True)
-_OF_ONE_MEMBER: Final = frozenset({"host", "port", "peer_port", "data", "cluster", "join", "advertise"})
+OF_ONE_MEMBER: Final = frozenset({"host", "port", "peer_port", "data", "cluster", "join", "advertise"})
 
 
 class Opening(AsyncContextDecorator, Generic[Opened, Blocking]):
@@ -65,42 +68,6 @@ class Opening(AsyncContextDecorator, Generic[Opened, Blocking]):
                 await anyio.to_thread.run_sync(self.__exit__)
 
 
-class BlockingNode(WithBlockingClient):
-    """A running node, for any thread. Create it with ``with open_node()``."""
-
-    def __init__(self, node: Node) -> None:
-        super().__init__(node)
-        self.address: str = node.address
-        """``host:port``, for clients."""
-        self.generated_password: str | None = node.generated_password
-        """That of the administrator, after a first start with authentication and without ``admin_password``."""
-
-
-class BlockingCluster(WithBlockingClient):
-    """A running cluster, for any thread. Create it with ``with open_cluster()``. ``cluster[0]`` is its first node."""
-
-    def __init__(self, background: Background[EmbeddedCluster]) -> None:
-        self._background, self._cluster = background, background.resource
-        super().__init__(self._cluster)
-        self.addresses: list[str] = self._cluster.addresses
-        """``host:port`` of each node, also of a killed one."""
-
-    def __getitem__(self, number: int) -> BlockingNode:
-        return BlockingNode(self._cluster[number])
-
-    def leader(self, timeout_seconds: float = 10) -> int:
-        """Wait for a leader, and return its number."""
-        return self._cluster.number_of(self._background.wait_for(self._cluster.leader(timeout_seconds)))
-
-    def kill(self, number: int) -> None:
-        """Stop a node as a crash does."""
-        self._background.wait_for(self._cluster.kill(number))
-
-    def restart(self, number: int) -> None:
-        """Start a node again with its data."""
-        self._background.wait_for(self._cluster.restart(number))
-
-
 def open_node(
     *,
     port: int | None = 0,
@@ -112,11 +79,11 @@ def open_node(
     admin_password: str | None = None,
     data_key_file: str | Path | None = None,
     start_timeout_seconds: float | None = None,
-    **settings: object,
+    **settings: Unpack[NodeArguments],
 ) -> Opening[Node, BlockingNode]:
-    """Run a node inside a block. At its end the node is stopped and all resources are released.
+    """Run a node inside a block. Its end is an orderly stop, also after an error or a cancellation.
 
-    ``async with`` gives a ``Node``, under trio and asyncio. ``with`` gives a ``BlockingNode``.
+    ``async with`` gives a ``Node``, under trio and asyncio. ``with`` gives a ``BlockingNode``. Use ``node.client()``.
 
     Args:
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
@@ -133,7 +100,7 @@ def open_node(
     def open() -> AbstractAsyncContextManager[Node]:
         plain = Settings(host=host, port=port, push_merge_ms=push_merge_ms, admin_password=admin_password)
         chosen = _choose(plain, data=data, auth=auth, insecure=insecure, data_key_file=data_key_file, **settings)
-        return run_node(chosen, runtime=_EMBEDDED, watch=StartWatch(start_timeout_seconds))
+        return embed_node(chosen, _EMBEDDED, StartWatch(start_timeout_seconds))
 
     return Opening(open, lambda background: BlockingNode(background.resource))
 
@@ -146,7 +113,7 @@ def open_cluster(
     auth: Auth = False,
     admin_password: str | None = None,
     data_key_file: str | Path | None = None,
-    **settings: object,
+    **settings: Unpack[ClusterArguments],
 ) -> Opening[EmbeddedCluster, BlockingCluster]:
     """Run a cluster inside a block, as ``open_node`` runs a node. At its end the data of all nodes is removed.
 
@@ -162,14 +129,15 @@ def open_cluster(
 
     @asynccontextmanager
     async def open() -> AsyncIterator[EmbeddedCluster]:
-        if own := settings.keys() & _OF_ONE_MEMBER:
+        if own := settings.keys() & OF_ONE_MEMBER:
             raise SettingsError(f"open_cluster chooses {min(own)} for each node: to set it, open each with open_node")
         members = cluster_settings(count, election_timeout_ms=election_timeout_ms, heartbeat_ms=heartbeat_ms)
         shared = {"auth": auth, "admin_password": admin_password, "data_key_file": data_key_file, **settings}
         with open_temporary_folder("nacos-core-cluster-") as folder:
             members = [_choose(each, data=Path(folder, str(number)), **shared) for number, each in enumerate(members)]
             async with run_cluster(members, lambda number: _EMBEDDED) as cluster:
-                await cluster.start_all()
+                with naming_arguments():
+                    await cluster.start_all()
                 yield cluster
 
     return Opening(open, BlockingCluster)

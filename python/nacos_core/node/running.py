@@ -2,13 +2,14 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, nullcontext
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import trio
 
 from nacos_core._core import LogCorrupt
 from nacos_core.errors import FolderDamaged
 from nacos_core.node import healing
+from nacos_core.node.arguments import naming_arguments
 from nacos_core.node.node import Node
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
@@ -19,6 +20,40 @@ from nacos_core.system.storage import lock_log, open_folder
 from nacos_core.system.supervision import only_error
 
 Watch: TypeAlias = Callable[[Node], AbstractContextManager[object]]
+
+STOP_SECONDS: Final = 12.0
+"""Limit for the orderly stop of an embedded node. Each of its steps has a limit too, and together they are shorter."""
+
+
+@asynccontextmanager
+async def embed_node(settings: Settings, runtime: Runtime, watch: Watch) -> AsyncIterator[Node]:
+    """Run a node for a program. It has a task of its own, so that it outlasts a cancelled block and stops in order."""
+    life, has_left = trio.CancelScope(), trio.Event()
+
+    async def run(task_status: trio.TaskStatus[Node]) -> None:
+        with life:
+            async with run_node(settings, runtime=runtime, watch=watch) as node:
+                task_status.started(node)
+                await has_left.wait()
+                await node.drain()
+
+    failure: Exception | None = None
+    try:
+        async with trio.open_nursery() as nursery:
+            try:
+                with naming_arguments():
+                    node = await nursery.start(run)
+                life.shield = True
+                yield node
+            except Exception as error:
+                failure = error  # raised below, outside the exception group of the nursery
+            finally:
+                life.relative_deadline = STOP_SECONDS
+                has_left.set()
+    except BaseExceptionGroup as group:
+        raise only_error(group) from None
+    if failure is not None:
+        raise failure
 
 
 @asynccontextmanager

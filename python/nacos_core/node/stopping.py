@@ -41,18 +41,31 @@ async def hand_over_leadership(raft: "RaftDriver") -> None:
                 await trio.sleep(0.005)
 
 
-async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners | None") -> None:
-    """Send all clients to other members, close the ports and answer the last requests. See ``Node.drain``."""
+def withdraw_own_clients(host: "Host") -> None:
+    """Deregister the instances of the clients that stop with this node. Those of others get time to move."""
+    naming = host.hub.naming
+    for connection, client_id in host.context.standing.list_clients(are_own=True).items():
+        for key in {row[:3] for row in naming.client_published(client_id) or ()}:
+            naming.deregister(connection, *key, host.wall_clock())
+    host.process_events()
+
+
+async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners | None", *, is_embedded: bool) -> bool:
+    """Send the clients to other members, close the ports and answer the last requests. See ``Node.drain``.
+
+    Return False if no member can take the clients.
+    """
     standing = host.context.standing
     if not host.raft.replica.machine.is_alone:
         standing.announce_stop()  # also as the last member, because the others would send it their clients
     if not standing.has_successor():
-        return
+        return False
     together_until = trio.current_time() + TOGETHER_SECONDS
     await hand_over_leadership(host.raft)
     standing.refuse_new_clients()
-    if host.hub.connections.clients():
+    if is_embedded or host.hub.connections.clients():
         # A Java client that is sent to stopping members later connects twice, and then forgets its listeners.
+        # And the callers of an embedding program must get the lists without it before it exits.
         await trio.sleep_until(together_until)
         with trio.move_on_after(_REPORTS_SECONDS):
             await standing.update_reports()
@@ -61,10 +74,11 @@ async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners |
         reactor.stop_listening()
         listeners.close()
     await _finish_requests(host)
+    return True
 
 
 async def _move_clients(host: "Host") -> None:
-    """Return when all gRPC clients have left, or no member can take them."""
+    """Return when the gRPC clients of other programs have left, or no member can take them."""
     standing, connections = host.context.standing, host.hub.connections
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
     due: dict[int, float] = {}
@@ -73,7 +87,7 @@ async def _move_clients(host: "Host") -> None:
     open_until = -inf
     with trio.move_on_after(_STEPS_COUNT * _STEP_SECONDS + FOLLOW_SECONDS + QUIET_MS / 1000):
         while standing.has_successor():
-            now, clients = trio.current_time(), dict(connections.clients())
+            now, clients = trio.current_time(), standing.list_clients(are_own=False)
             if not clients and now >= open_until:
                 break
             for connection in [each for each in clients if each not in due][:step_count]:

@@ -1,8 +1,9 @@
 """Lets a program on asyncio call the methods of a node, which runs on trio in another thread."""
 
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from functools import wraps
+from functools import cache, wraps
+from inspect import signature
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from nacos_core.common.latest_value import LatestValue
@@ -24,6 +25,20 @@ class Visited:
         return None if self._home is find_background() else self._home
 
 
+def _check_arguments(method: Callable[..., object], named: Mapping[str, object]) -> None:
+    """Refuse an unknown argument, which the method of the same name in the client may have."""
+    if named and (unknown := named.keys() - _list_parameters(method)):
+        raise TypeError(
+            f"{method.__qualname__}() got an unexpected keyword argument {min(unknown)!r}: "
+            "the methods of node.client() have further arguments"
+        )
+
+
+@cache
+def _list_parameters(method: Callable[..., object]) -> set[str]:
+    return set(signature(method).parameters)
+
+
 def awaited(
     method: Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]],
 ) -> Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]]:
@@ -31,6 +46,7 @@ def awaited(
 
     @wraps(method)
     async def call(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        _check_arguments(method, named)
         if home := owner._find_other_loop():
             return await home.run(method(owner, *arguments, **named))
         check_runs_on_trio("this node")  # otherwise a write would fail only after it was proposed
@@ -49,6 +65,7 @@ def called(
 
     @wraps(method)
     def call(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        _check_arguments(method, named)
         home = owner._find_other_loop()
         return home.wait_for(in_loop(owner, *arguments, **named)) if home else method(owner, *arguments, **named)
 

@@ -81,7 +81,7 @@ class Dispatcher:
 
     def _note_connection(self, event: "ConnectionReady") -> None:
         _logger.debug("connection %s of %s", event.connection_id, event.client_version)
-        self._context.standing.note_client(event.client_version)
+        self._context.standing.note_client(event)
         self._context.pushes.note_connection(event)
 
     def _acknowledge(self, event: "PushAcknowledged") -> None:

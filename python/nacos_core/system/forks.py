@@ -44,14 +44,14 @@ def _find_sockets() -> Iterator[int]:
     places = set()
     for each in _ports:
         with suppress(OSError):  # it is closed
-            places.add((each.type, *each.getsockname()[:2]))
+            places.add((each.family, each.type, *each.getsockname()[:2]))
     if not places:
         return
     for found in PLATFORM.find_sockets():
         if found.family in (socket.AF_INET, socket.AF_INET6):
             with suppress(OSError):
                 host, port = found.getsockname()[:2]
-                if any((found.type, each, port) in places for each in (host, *_WILDCARDS)):
+                if any((found.family, found.type, each, port) in places for each in (host, *_WILDCARDS)):
                     yield found.fileno()
 
 

@@ -12,7 +12,7 @@ from nacos_core.system.authorities import trusting
 from nacos_core.system.networks import Address, NotAllowed, parse_networks
 
 if TYPE_CHECKING:
-    import httpx
+    import httpx2
 
 BODY_BYTES_MAX: Final = 64 * 1024
 """A longer body of a response is cut."""
@@ -97,13 +97,13 @@ class Caller:
         self._is_encrypted = is_encrypted
 
     async def __aenter__(self) -> Self:
-        for name in ("httpx", "httpcore"):  # these steps take longer than heartbeats may wait
+        for name in ("httpx2", "httpcore2"):  # these steps take longer than heartbeats may wait
             await self._run_in_thread(import_module, name)
-        import httpx
+        import httpx2
 
         trusted = await self._run_in_thread(trusting, None) if self._is_encrypted else False
         # Not a client: that would log the URL, keep cookies and use proxies.
-        self._transport = httpx.AsyncHTTPTransport(verify=trusted, trust_env=False)
+        self._transport = httpx2.AsyncHTTPTransport(verify=trusted, trust_env=False)
         return self
 
     async def __aexit__(self, *error: object) -> None:
@@ -111,7 +111,7 @@ class Caller:
 
     async def call(self, method: str, url: str, headers: Mapping[str, str], body: bytes, seconds: float) -> Response:
         """Return the response to one request. Raise ``NotReached`` if none arrives within ``seconds``."""
-        import httpx
+        import httpx2
 
         failure = NotReached
 
@@ -122,18 +122,18 @@ class Caller:
 
         try:
             with trio.fail_after(seconds):
-                return await self._call(method, httpx.URL(url), dict(headers), body, trace)
+                return await self._call(method, httpx2.URL(url), dict(headers), body, trace)
         except trio.TooSlowError:
             raise failure("timeout", seconds=f"{seconds:g}") from None
-        except (httpx.ConnectError, httpx.ConnectTimeout, ssl.SSLError) as error:
+        except (httpx2.ConnectError, httpx2.ConnectTimeout, ssl.SSLError) as error:
             raise _explain(error) from None
-        except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
+        except (httpx2.HTTPError, httpx2.InvalidURL, UnicodeError) as error:
             raise NotReached("request-failed", detail=type(error).__name__) from None
 
     async def _call(
-        self, method: str, url: "httpx.URL", headers: dict[str, str], body: bytes, trace: object
+        self, method: str, url: "httpx2.URL", headers: dict[str, str], body: bytes, trace: object
     ) -> Response:
-        import httpx
+        import httpx2
 
         host = url.raw_host.decode()
         headers |= {"host": url.netloc.decode(), "user-agent": f"nacos-core/{self._version}"}
@@ -143,15 +143,15 @@ class Caller:
         addresses = await resolve(self._allowed, host)  # for each request: names can move
         while True:
             checked = url.copy_with(host=str(addresses.pop(0)))
-            built = httpx.Request(method, checked, headers=headers, content=body, extensions=extensions)
+            built = httpx2.Request(method, checked, headers=headers, content=body, extensions=extensions)
             try:
                 return await _read(await self._transport.handle_async_request(built))
-            except (httpx.ConnectError, httpx.ConnectTimeout):
+            except (httpx2.ConnectError, httpx2.ConnectTimeout):
                 if not addresses:
                     raise
 
 
-async def _read(response: "httpx.Response") -> Response:
+async def _read(response: "httpx2.Response") -> Response:
     body = b""
     try:
         async for chunk in response.aiter_raw():

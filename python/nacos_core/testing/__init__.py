@@ -4,9 +4,9 @@
 """
 
 from nacos_core import _core  # noqa: F401 - first, so that its absence is reported before a missing library
+from nacos_core.node.blocking_parts import ServerConfig, ServerLocks, ServerNaming
 from nacos_core.testing.cluster import Cluster, cluster
 from nacos_core.testing.faults import Fault, Faults
-from nacos_core.testing.parts import ServerConfig, ServerLocks, ServerNaming
 from nacos_core.testing.requests import Request
 from nacos_core.testing.server import Server, ServerNode, server
 

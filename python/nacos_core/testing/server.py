@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Final
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.node import Node, run_node
 from nacos_core.node.background import Background
+from nacos_core.node.blocking_parts import ServerConfig, ServerLocks, ServerNaming
 from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.runtime import Runtime
 from nacos_core.seeds.reading import Seeds, Source
 from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock, wait_until_idle
 from nacos_core.testing.memory import MemoryStorage
-from nacos_core.testing.parts import ServerConfig, ServerLocks, ServerNaming
 from nacos_core.testing.planting import plant
 from nacos_core.testing.sources import read_seeds
 from nacos_core.testing.traffic import Traffic

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 from urllib.parse import parse_qsl
 
-import httpx
+import httpx2
 import pytest
 
 pytest.importorskip("authlib", reason="needs nacos-core[oidc]")
@@ -112,10 +112,10 @@ class Remote:
             name: f"https://id.example/{name}"
             for name in ("authorization_endpoint", "token_endpoint", "jwks_uri", "userinfo_endpoint")
         }
-        self.user_info = httpx.Response(200, json={"sub": "7", "preferred_username": "ann", "groups": ["dev"]})
-        self.requests: dict[str, httpx.Request] = {}
+        self.user_info = httpx2.Response(200, json={"sub": "7", "preferred_username": "ann", "groups": ["dev"]})
+        self.requests: dict[str, httpx2.Request] = {}
 
-    def answer(self, request: httpx.Request) -> httpx.Response:
+    def answer(self, request: httpx2.Request) -> httpx2.Response:
         name = request.url.path.rpartition("/")[2]
         self.requests[name] = request
         token = jwt.encode({"alg": "ES256", "kid": "1"}, CLAIMS | self.claims, KEY)
@@ -124,13 +124,13 @@ class Remote:
             "token_endpoint": {"id_token": token, "access_token": "for-user-info"},
             "jwks_uri": KeySet([KEY]).as_dict(private=False),
         }
-        return httpx.Response(200, json=documents[name]) if name in documents else self.user_info
+        return httpx2.Response(200, json=documents[name]) if name in documents else self.user_info
 
 
 @pytest.fixture
 def remote(monkeypatch: pytest.MonkeyPatch) -> Remote:
     made = Remote()
-    monkeypatch.setattr(httpx, "AsyncClient", partial(httpx.AsyncClient, transport=httpx.MockTransport(made.answer)))
+    monkeypatch.setattr(httpx2, "AsyncClient", partial(httpx2.AsyncClient, transport=httpx2.MockTransport(made.answer)))
     return made
 
 
@@ -179,13 +179,13 @@ async def test_missing_groups_are_taken_from_user_info(remote: Remote) -> None:
 @pytest.mark.parametrize(
     ("answer", "words"),
     [
-        (httpx.Response(200, json={"sub": "8", "groups": ["dev"]}), "another user"),
-        (httpx.Response(200, text="a.signed.token"), "no plain JSON"),
-        (httpx.Response(401), "status 401"),
-        (httpx.Response(200, json={"sub": "7"}), "has no claim 'groups'"),
+        (httpx2.Response(200, json={"sub": "8", "groups": ["dev"]}), "another user"),
+        (httpx2.Response(200, text="a.signed.token"), "no plain JSON"),
+        (httpx2.Response(401), "status 401"),
+        (httpx2.Response(200, json={"sub": "7"}), "has no claim 'groups'"),
     ],
 )
-async def test_unusable_user_info_gives_no_access(remote: Remote, answer: httpx.Response, words: str) -> None:
+async def test_unusable_user_info_gives_no_access(remote: Remote, answer: httpx2.Response, words: str) -> None:
     remote.claims, remote.user_info = {}, answer
     with pytest.raises((SignInFailed, NoRole), match=words):
         await redeem()
@@ -202,7 +202,7 @@ async def test_overflow_of_groups_is_named(remote: Remote, claims: dict[str, Any
 async def test_unusable_proxy_variable_is_named(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
     monkeypatch.setenv("no_proxy", "localhost")
     monkeypatch.setenv(name, value)
-    monkeypatch.setattr(httpx.AsyncClient, "send", lambda *_, **__: pytest.fail("nothing may be sent"))
+    monkeypatch.setattr(httpx2.AsyncClient, "send", lambda *_, **__: pytest.fail("nothing may be sent"))
     with pytest.raises(SignInFailed, match=name.upper()):
         await redeem()
 

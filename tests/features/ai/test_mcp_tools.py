@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, cast
 
-import httpx  # a node imports it for the first request, within its timeout
+import httpx2  # a node imports it for the first request, within its timeout
 import pytest
 import trio
 import trio.testing
@@ -31,7 +31,7 @@ async def test_silent_server_times_out(mock_clock: trio.testing.MockClock) -> No
         mock_clock.jump(MCP_IMPORT_SECONDS)
 
     with McpServer() as server:
-        url = httpx.URL(scheme="http", host="127.0.0.1", port=server.port, path="/silent")
+        url = httpx2.URL(scheme="http", host="127.0.0.1", port=server.port, path="/silent")
         asked = ToolServer(STREAMABLE, str(url), "")
         async with trio.open_nursery() as nursery:
             nursery.start_soon(let_time_pass)

@@ -111,3 +111,26 @@ def test_an_orphan_holds_no_lock_and_no_port(tmp_path):
         assert (parent.stdout.readline(), parent.wait()) == (b"forked\n", 0)
         with nacos_core.open_node(**settings) as node:
             assert node.address.endswith(str(settings["port"]))
+
+
+OWN_SOCKETS = """
+import multiprocessing, os, socket, sys
+import nacos_core
+
+socket.setdefaulttimeout(30)
+context = multiprocessing.get_context("fork")
+own, other = context.Pipe()
+with nacos_core.open_node():
+    if sys.argv[1] == "macos":
+        del socket.SOCK_NONBLOCK
+    child = context.Process(target=other.send, args=("done",))
+    child.start()
+    child.join()
+    print(os.get_blocking(own.fileno()), own.recv(), socket.getdefaulttimeout())
+"""
+
+
+@pytest.mark.parametrize("system", ["linux", "macos"])
+def test_fork_leaves_the_sockets_of_the_program_blocking(system):
+    output = subprocess.check_output([sys.executable, "-c", OWN_SOCKETS, system], env=clean_environment(), text=True)
+    assert output == "True done 30.0\n"

@@ -9,9 +9,9 @@ import nacos_core.testing
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 
-HTTP = {"httpx", "httpcore", "http.client", "trio", "rich", "pygments"}
-"""httpx imports the others wherever they are installed."""
-HEAVY = {*HTTP, "h2", "yaml", "jinja2", "dotenv", "sqlite3"}
+HTTP = {"httpx2", "httpcore2", "http.client", "trio"}
+"""httpx2 imports the others wherever they are installed."""
+HEAVY = {*HTTP, "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "seeds", "tools.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.tools.config.edit"}
 

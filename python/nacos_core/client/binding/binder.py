@@ -103,6 +103,8 @@ class Binder:
         return {} if value is _UNSET else value
 
     def _bind(self, entries: list[Entry], shape: Shape) -> object:
+        if _has_parts(shape):
+            entries = self._decode_json(entries)
         match shape:
             case Free():
                 return self._bind_free(entries)
@@ -115,6 +117,16 @@ class Binder:
             case Parsed():
                 return self._bind_parsed(entries, shape.shape)
         return self._bind_nested(entries, shape)
+
+    def _decode_json(self, entries: list[Entry]) -> list[Entry]:
+        """Replace each variable that has arrived, and holds JSON, by the properties in it."""
+        decoded = []
+        for entry in entries:
+            if not (entry.source.as_json and entry.is_leaf):
+                decoded.append(entry)
+            else:
+                decoded += [entry._replace(source=each) for each in entry.source.as_json]
+        return decoded
 
     def _bind_nested(self, entries: list[Entry], shape: Record | Entries) -> object:
         """Bind a class or a mapping."""
@@ -499,6 +511,12 @@ def _is_whole_key(entry: Entry, value: Shape) -> bool:
 
 def _is_null(entries: list[Entry]) -> bool:
     return entries[-1].source.value.plain is None and all(each.is_leaf for each in entries)
+
+
+def _has_parts(shape: Shape) -> bool:
+    if isinstance(shape, Choice):
+        return any(map(_has_parts, shape.shapes))
+    return _has_parts(shape.shape) if isinstance(shape, Parsed) else isinstance(shape, Items | Entries | Record)
 
 
 def _has_empty_form(shape: Shape) -> bool:

@@ -71,6 +71,8 @@ class Property(NamedTuple):
     value: Scalar
     is_typed: bool = True
     """Its format has numbers and lists, which properties do not."""
+    as_json: "tuple[Property, ...]" = ()
+    """For a field with parts, the text of a variable stands for these."""
 
     @property
     def name(self) -> str:

@@ -1,6 +1,7 @@
 """The warnings about values that are not applied, or that mean something else to Spring. They quote no value."""
 
 from enum import Enum
+from typing import Final
 
 
 class Note(Enum):
@@ -24,3 +25,9 @@ class Note(Enum):
     NULL = 'taking the empty %s in %s as None, where Spring takes "" or []; write null, or pass spring=True'
     NULL_TEXT = 'taking the empty %s in %s as "", as Spring does; write "", or pass spring=True'
     KEY = 'Spring splits or shortens the key of %s in %s; for the same key in both, write "[key]" and pass spring=True'
+
+
+ABOUT_SPRING: Final = frozenset(
+    {Note.PLACEHOLDER, Note.SECONDS, Note.DECIMAL_SIZE, Note.UNQUOTED, Note.BLANKS, Note.NULL, Note.NULL_TEXT, Note.KEY}
+)
+"""These say only that Spring would read a content differently."""

@@ -1,6 +1,6 @@
 """The HTTP side of the client, from the bottom up.
 
-``exchange`` knows httpx, and ``connections`` loads it at the first request.
+``exchange`` knows httpx2, and ``connections`` loads it at the first request.
 ``api`` is the one way of administration to send a request: it adds the login, the choice
 among the servers, and the errors. ``configs`` and ``fallback`` build requests for it.
 """

@@ -1,4 +1,4 @@
-"""Sends many small GET requests, as for a migration. ``http.client`` in a thread is much faster than httpx."""
+"""Sends many small GET requests, as for a migration. ``http.client`` in a thread is much faster than httpx2."""
 
 import http.client
 from collections.abc import Iterable, Mapping

@@ -1,4 +1,4 @@
-"""Sends requests with httpx. Other modules import this one only by need, because httpx takes long to import."""
+"""Sends requests with httpx2. Other modules import this one only by need, because httpx2 takes long to import."""
 
 import ssl
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager, contextmanager
 from typing import Final
 from urllib.parse import quote
 
-import httpx
+import httpx2
 
 from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.servers import ServerAddress
@@ -18,7 +18,7 @@ _CHUNK_BYTES: Final = 64 * 1024
 class Response:
     """A response whose head has arrived."""
 
-    def __init__(self, response: httpx.Response) -> None:
+    def __init__(self, response: httpx2.Response) -> None:
         self.status = response.status_code
         self.headers = dict(response.headers.items())
         """By their names in lower case."""
@@ -51,7 +51,7 @@ class Pool:
     """The connections of one client. It keeps cookies, with which a load balancer keeps a client at one server."""
 
     def __init__(self, tls: Tls | None, headers: Mapping[str, str]) -> None:
-        self._client = httpx.AsyncClient(headers=headers, trust_env=False, verify=http_context(tls))
+        self._client = httpx2.AsyncClient(headers=headers, trust_env=False, verify=http_context(tls))
 
     async def aclose(self) -> None:
         """Close all connections."""
@@ -63,14 +63,14 @@ class Pool:
     ) -> AsyncIterator[Response]:
         """Provide the response as soon as its head has arrived."""
         with _translate_errors():
-            built = self._build(server, request, httpx.Timeout(silence_seconds, connect=connect_seconds))
+            built = self._build(server, request, httpx2.Timeout(silence_seconds, connect=connect_seconds))
             response = await self._client.send(built, stream=True)
         try:
             yield Response(response)
         finally:
             await response.aclose()
 
-    def _build(self, server: ServerAddress, request: Request, timeout: httpx.Timeout) -> httpx.Request:
+    def _build(self, server: ServerAddress, request: Request, timeout: httpx2.Timeout) -> httpx2.Request:
         headers = {name.encode(): value.encode() for name, value in request.headers.items()}
         content: bytes | AsyncIterator[bytes] | None = request.body or None
         if request.body and request.progress:
@@ -97,10 +97,10 @@ async def _report_chunks(body: bytes, progress: Callable[[int, int], object]) ->
 def _translate_errors() -> Iterator[None]:
     try:
         yield
-    except (httpx.LocalProtocolError, UnicodeError):  # their texts would show a token
+    except (httpx2.LocalProtocolError, UnicodeError):  # their texts would show a token
         raise HttpFailure("a header has characters that HTTP does not allow", was_sent=False) from None
-    except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
-        is_timeout = isinstance(error, httpx.TimeoutException)
-        was_sent = not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
+    except (httpx2.HTTPError, ssl.SSLError) as error:  # httpx2 does not wrap a refused client certificate
+        is_timeout = isinstance(error, httpx2.TimeoutException)
+        was_sent = not isinstance(error, httpx2.ConnectError | httpx2.ConnectTimeout | httpx2.PoolTimeout)
         text = "timed out" if is_timeout else str(error) or "the connection was closed"
         raise HttpFailure(text, was_sent=was_sent, is_timeout=is_timeout) from error

@@ -19,7 +19,7 @@ from nacos_core.system.authorities import trusting
 from nacos_core.system.networks import Networks, NotAllowed
 
 if TYPE_CHECKING:
-    import httpx
+    import httpx2
     import msgspec
 
     from nacos_core.server.background import Background
@@ -80,13 +80,13 @@ async def list_tools(
     if not networks:  # do not even resolve the name
         raise ServerNotAllowed("this node may not connect to MCP servers: --health-check-networks lists no network")
     with trio.move_on_after(MCP_IMPORT_SECONDS):
-        await background.run_in_thread(import_module, "httpx")  # the import takes longer than heartbeats may be delayed
+        await background.run_in_thread(import_module, "httpx2")  # the import takes longer than heartbeats may wait
 
-        import httpx
+        import httpx2
 
         try:
-            url = httpx.URL(server.url)
-        except httpx.InvalidURL as error:
+            url = httpx2.URL(server.url)
+        except httpx2.InvalidURL as error:
             raise ConversationFailed(f"its URL is invalid: {error}") from None
         if url.scheme not in _PORTS or not url.host:
             raise ConversationFailed("its URL must begin with http:// or https:// and a host")
@@ -95,7 +95,7 @@ async def list_tools(
         address = await _resolve(networks, url.host, url.port or _PORTS[url.scheme])
         # Loading the trusted certificates is slow as well.
         trusted = await background.run_in_thread(trusting, None) if url.scheme == "https" else False
-        async with httpx.AsyncClient(verify=trusted, trust_env=False, timeout=None) as client:
+        async with httpx2.AsyncClient(verify=trusted, trust_env=False, timeout=None) as client:
             connection = _Connection(client, str(address), server.token)
             open_session = _open_sse if server.transport == SSE else _open_streamable
             try:
@@ -103,9 +103,9 @@ async def list_tools(
                     return await _list_tools(
                         send_message, connection, version, allow_stateless=server.transport == STREAMABLE
                     )
-            except httpx.InvalidURL as error:
+            except httpx2.InvalidURL as error:
                 raise ConversationFailed(f"its URL for messages is invalid: {error}") from None
-            except httpx.HTTPError as error:
+            except httpx2.HTTPError as error:
                 raise ConversationFailed(f"it cannot be reached: {error or type(error).__name__}") from None
     raise ConversationFailed(f"it did not list all tools within {MCP_IMPORT_SECONDS:g} s")
 
@@ -162,7 +162,7 @@ async def _list_tools(
 class _Connection:
     """HTTP requests to the checked address, with a limit for the total size of all responses."""
 
-    def __init__(self, client: "httpx.AsyncClient", address: str, token: str) -> None:
+    def __init__(self, client: "httpx2.AsyncClient", address: str, token: str) -> None:
         self._client = client
         self._address = address
         self._headers = {"Accept-Encoding": "identity"} | ({"Authorization": f"Bearer {token}"} if token else {})
@@ -171,8 +171,8 @@ class _Connection:
 
     @asynccontextmanager
     async def send(
-        self, method: str, url: "httpx.URL", accept: str, body: bytes | None = None
-    ) -> "AsyncIterator[httpx.Response]":
+        self, method: str, url: "httpx2.URL", accept: str, body: bytes | None = None
+    ) -> "AsyncIterator[httpx2.Response]":
         """Send a request and yield its response, whose body is not read yet."""
         headers = self._headers | self.more_headers | {"Accept": accept, "Host": url.netloc.decode()}
         if body is not None:
@@ -184,7 +184,7 @@ class _Connection:
                 raise kind(f"it answers {method} {url.path} with status {answer.status_code}")
             yield answer
 
-    async def read(self, answer: "httpx.Response") -> AsyncGenerator[bytes, None]:
+    async def read(self, answer: "httpx2.Response") -> AsyncGenerator[bytes, None]:
         """Yield the body of a response in chunks."""
         async for chunk in answer.aiter_raw():
             self._rest_bytes -= len(chunk)
@@ -192,7 +192,7 @@ class _Connection:
                 raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
             yield chunk
 
-    async def events(self, answer: "httpx.Response") -> AsyncGenerator[Event, None]:
+    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[Event, None]:
         """Yield the events of a response.
 
         Events without data are omitted: they only tell clients where to resume after an interruption.
@@ -205,9 +205,9 @@ class _Connection:
 
 
 @asynccontextmanager
-async def _open_streamable(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Send]:
+async def _open_streamable(connection: _Connection, url: "httpx2.URL") -> AsyncIterator[_Send]:
     """Open a session over streamable HTTP: each message is a POST, and its response is JSON or an event stream."""
-    import httpx
+    import httpx2
 
     async def send_message(message: bytes, number: int) -> "msgspec.Raw | None":
         async with connection.send("POST", url, f"{_JSON}, {_EVENTS}", message) as answer:
@@ -225,13 +225,13 @@ async def _open_streamable(connection: _Connection, url: "httpx.URL") -> AsyncIt
     yield send_message
     if _SESSION in connection.more_headers:
         # Ending the session is optional: some servers do not support it.
-        with suppress(ConversationFailed, httpx.HTTPError), trio.move_on_after(MCP_GOODBYE_SECONDS):
+        with suppress(ConversationFailed, httpx2.HTTPError), trio.move_on_after(MCP_GOODBYE_SECONDS):
             async with connection.send("DELETE", url, _JSON):
                 pass
 
 
 @asynccontextmanager
-async def _open_sse(connection: _Connection, url: "httpx.URL") -> AsyncIterator[_Send]:
+async def _open_sse(connection: _Connection, url: "httpx2.URL") -> AsyncIterator[_Send]:
     """Open a session over the older transport.
 
     One event stream has all responses. Its first event is the URL for messages.

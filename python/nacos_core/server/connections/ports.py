@@ -94,7 +94,8 @@ def _listen(family: Place, port: int, option: str = "--port") -> socket.socket:
     try:
         return open_listener(family, port, LISTEN_BACKLOG_COUNT)
     except OSError as error:
-        remedy = (
-            f". Stop the program that uses it, or choose another {option}" if error.errno == errno.EADDRINUSE else ""
-        )
-        raise StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}") from None
+        is_in_use = error.errno == errno.EADDRINUSE
+        remedy = f". Stop the program that uses it, or choose another {option}" if is_in_use else ""
+        failure = StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}")
+        failure.is_port_in_use = is_in_use
+        raise failure from None

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.common.own_servers import OWN_LABEL
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.sites.lags import Lag, measure_lags
@@ -38,7 +39,7 @@ from nacos_core.server.standing.troubles import (
 )
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub
+    from nacos_core._core import ConnectionReady, Hub
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.raft.configuration import Member
@@ -138,6 +139,8 @@ class MemberHealth:
         self._outdone = ""
         """Why the node is out of date, while it knows a current member."""
         self._out_of_date_since = inf
+        self._own: set[int] = set()
+        """The connections with ``OWN_LABEL``, and some that have closed."""
         self._moves: Moves | None = None
         self._connection_ids: dict[int, str] = {}
         self._reports: dict[str, tuple[float, StandingReport]] = {}
@@ -259,9 +262,15 @@ class MemberHealth:
         self.is_serving = self.is_current = False
         self._hub.set_ready(False)
 
-    def note_client(self, client_version: str) -> None:
+    def list_clients(self, *, are_own: bool) -> dict[int, str]:
+        """Return the ids by gRPC connection: of the program that embeds this node, or of all other clients."""
+        return {each: name for each, name in self._hub.connections.clients() if (each in self._own) == are_own}
+
+    def note_client(self, event: "ConnectionReady") -> None:
         """Handle a new gRPC connection. Its client may come from a member that has gone, and register later."""
-        if self._cluster is not None and (seconds := late_registration_seconds(client_version)):
+        if event.labels.get(OWN_LABEL) == self._replica.node_id:
+            self._own = {event.connection, *self.list_clients(are_own=True)}
+        if self._cluster is not None and (seconds := late_registration_seconds(event.client_version)):
             self._awaited_until = trio.current_time() + seconds
             self._distro.await_clients(self._awaited_until)
 

@@ -150,7 +150,7 @@ class Unix(Platform):
         for descriptor, status in self.find_descriptors():
             with suppress(OSError):
                 if stat.S_ISSOCK(status.st_mode):
-                    found = socket.socket(fileno=descriptor)
+                    found = _borrow_socket(descriptor)
                     try:
                         yield found
                     finally:
@@ -283,3 +283,19 @@ def find_soft_limit(kind: int) -> int | None:
     """Return a limit of this process, or None if it is not set."""
     soft, _ = resource.getrlimit(kind)
     return None if soft == resource.RLIM_INFINITY else soft
+
+
+def _borrow_socket(descriptor: int) -> socket.socket:
+    """Wrap a socket without changing it. With a default timeout, Python would make it non-blocking, in all forks."""
+    if flag := getattr(socket, "SOCK_NONBLOCK", 0):  # Python then takes it for non-blocking already
+        probe = socket.socket(type=socket.SOCK_STREAM | flag, fileno=descriptor)
+        try:
+            return socket.socket(type=probe.getsockopt(socket.SOL_SOCKET, socket.SO_TYPE) | flag, fileno=descriptor)
+        finally:
+            probe.detach()
+    timeout_seconds = socket.getdefaulttimeout()  # macOS lacks that flag
+    socket.setdefaulttimeout(None)
+    try:
+        return socket.socket(fileno=descriptor)
+    finally:
+        socket.setdefaulttimeout(timeout_seconds)

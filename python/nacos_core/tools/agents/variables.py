@@ -4,14 +4,13 @@ import os
 import re
 from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
-from io import StringIO
 from typing import Final
-
-from dotenv.parser import parse_stream
 
 from nacos_core import Client, Config
 from nacos_core.errors import ConfigRefused
 from nacos_core.formats.content_types import format_of
+from nacos_core.formats.env_files import read_assignments
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import parse_properties
 from nacos_core.tools.agents.options import inherit_variables
 from nacos_core.tools.agents.sources import require_plain
@@ -96,12 +95,7 @@ def _is_guarded(name: str, value: str) -> bool:
 
 
 def _read_env(text: str) -> dict[str, str]:
-    found = {}
-    for each in parse_stream(StringIO(text)):
-        if each.key is not None and each.value is not None:
-            found[each.key] = each.value
-        elif each.error or each.key is not None:
-            written = each.original.string
-            blank_count = written.count("\n") - written.lstrip().count("\n")
-            raise ConfigRefused(f"line {each.original.line + blank_count} is not NAME=VALUE")
-    return found
+    try:
+        return {name: value or "" for name, value in read_assignments(text, takes_bare_names=False)}
+    except Malformed as error:
+        raise ConfigRefused(str(error)) from None

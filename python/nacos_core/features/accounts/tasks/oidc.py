@@ -170,18 +170,18 @@ class Provider:
 
     async def _request(self, address: str, form: "Mapping[str, str] | None" = None, authorization: str = "") -> bytes:
         """Send a GET request, or a POST request with ``form``, and return the body of the response."""
-        import httpx
+        import httpx2
 
         try:
-            client = httpx.AsyncClient(verify=self._tls, timeout=OIDC_REQUEST_SECONDS)
-        except (httpx.InvalidURL, ValueError, ImportError) as error:  # ImportError: a SOCKS proxy needs a library
+            client = httpx2.AsyncClient(verify=self._tls, timeout=OIDC_REQUEST_SECONDS)
+        except (httpx2.InvalidURL, ValueError, ImportError) as error:  # ImportError: a SOCKS proxy needs a library
             text = f"cannot use the variables HTTP_PROXY, HTTPS_PROXY, ALL_PROXY and NO_PROXY: {error}"
             raise SignInFailed(f"{text}. NO_PROXY takes names and single IPv6 addresses, but no IPv6 ranges") from None
         headers = {"Accept": "application/json"} | ({"Authorization": authorization} if authorization else {})
         try:
             async with client:
                 response = await client.request("GET" if form is None else "POST", address, data=form, headers=headers)
-        except (httpx.HTTPError, httpx.InvalidURL) as error:
+        except (httpx2.HTTPError, httpx2.InvalidURL) as error:
             raise SignInFailed(f"{address}: {_explain(error)}") from None
         if response.status_code != 200:
             text = response.text[:OIDC_ERROR_CHARACTERS]

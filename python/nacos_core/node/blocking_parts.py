@@ -7,12 +7,13 @@ from typing import Any, TypeVar
 
 from nacos_core.common.blocking_methods import Part, blocking, blocking_iterator, calling
 from nacos_core.node.background import Background
+from nacos_core.node.clients import PointsToClient
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 
 Target = TypeVar("Target")
 
 
-class _Part(Part[Target]):
+class _Part(Part[Target], PointsToClient):
     """Blocking methods of one part of a node.
 
     Args:
@@ -39,6 +40,7 @@ def _has_namespace(method: Callable[..., object]) -> bool:
 class ServerConfig(_Part[ConfigService]):
     """The configurations of a server. The default namespace is that of the server object."""
 
+    _part = "config"
     get = calling(ConfigService.get)
     get_linearizable = blocking(ConfigService.get_linearizable)
     publish = blocking(ConfigService.publish)
@@ -49,6 +51,7 @@ class ServerConfig(_Part[ConfigService]):
 class ServerNaming(_Part[Naming]):
     """The services of a server. Instances that are registered here exist until they are removed, without beats."""
 
+    _part = "naming"
     list = calling(Naming.list)
     services = calling(Naming.services)
     register = blocking(Naming.register)
@@ -59,6 +62,7 @@ class ServerNaming(_Part[Naming]):
 class ServerLocks(_Part[LockService]):
     """The locks of a server. They belong to no namespace."""
 
+    _part = "locks"
     holder = calling(LockService.holder)
     acquire = blocking(LockService.acquire)
     release = blocking(LockService.release)

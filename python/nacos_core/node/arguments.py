@@ -1,0 +1,45 @@
+"""The errors of a start name options of the command line. A program that embeds the node gets its arguments instead."""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from nacos_core._core import LogLocked
+from nacos_core.errors import SettingsError, StartError
+from nacos_core.settings import ENVIRONMENT_PREFIX, OPTIONS, Settings
+
+_OPTIONS: Final = {each.flag: each for each in OPTIONS}
+_SETTING: Final = re.compile(
+    r"`nacos-core [^`]*`"
+    r"|(?<![^\s(`])(?P<flag>--[a-z-]+)(?: (?P<value>\d+(?![.:]?\w)|(?:on|off|console|observe|required)\b))?"
+    rf"|\b{ENVIRONMENT_PREFIX}(?P<variable>[A-Z_]+)"
+)
+"""A whole command matches too, so that it stays as it is."""
+_SWITCHES: Final = {"on": "True", "off": "False"}
+_SECOND_START: Final = (
+    ". If a reloader or several workers run this program more than once, open the node only in their parent process: "
+    "docs/reference/recipes.md"
+)
+
+
+@contextmanager
+def naming_arguments() -> Iterator[None]:
+    """Reword the errors of a block that starts nodes."""
+    try:
+        yield
+    except (SettingsError, StartError, LogLocked) as error:
+        is_second = isinstance(error, LogLocked) or (isinstance(error, StartError) and error.is_port_in_use)
+        error.args = (_SETTING.sub(_spell_argument, str(error)) + _SECOND_START * is_second,)
+        raise
+
+
+def _spell_argument(found: re.Match[str]) -> str:
+    if (name := (found["variable"] or "").lower()) in Settings.__dataclass_fields__:
+        return f"{name}="
+    if (option := _OPTIONS.get(found["flag"])) is None:
+        return found[0]
+    value = found["value"] or ("" if option.metavar else "on")
+    if value.isalpha():
+        value = _SWITCHES.get(value, f'"{value}"')
+    return f"{option.name}={value}"
