@@ -26,6 +26,10 @@ class Caller(threading.Thread):
         self._http = httpx2.Client(transport=ServiceTransport(client, attempts=1), timeout=PATIENCE_S)
         self.answers, self.failures, self.must_stop = Counter(), [], threading.Event()
 
+    def stop(self):
+        self.must_stop.set()
+        self.join()
+
     def run(self):
         with self._http:
             while not self.must_stop.wait(0.01):
@@ -61,8 +65,7 @@ def test_restarts_in_turn_fail_no_call(rounds_count, tmp_path):
         client = stack.enter_context(nacos_core.connect(members, request_timeout_seconds=PATIENCE_S))
         wait_until(lambda: count_instances(client) == 3)
         (caller := Caller(client)).start()
-        stack.callback(caller.join)
-        stack.callback(caller.must_stop.set)
+        stack.callback(caller.stop)
         for number in [0, 1, 2] * rounds_count:
             wait_until(lambda: all(caller.answers[each.pid] for each in processes))
             processes[number].terminate()
@@ -70,5 +73,6 @@ def test_restarts_in_turn_fail_no_call(rounds_count, tmp_path):
             assert ports[3 + number] not in [each.port for each in client.naming.list("orders").hosts]
             processes[number] = start(number)
         wait_until(lambda: all(caller.answers[each.pid] for each in processes))
+        caller.stop()  # the end of the block kills the restarted processes first
     print(f"{caller.answers.total()} calls reached {len(caller.answers)} processes")
     assert caller.failures == []
