@@ -100,6 +100,7 @@ class Shop(BaseSettings):
         ({"env_nested_delimiter": "_", "env_nested_max_split": 1}, "DB_POOL_SIZE=2\nVAULT_TOKEN=t"),
         ({"env_ignore_empty": True}, "PORT=\nDEBUG="),
         ({"env_parse_none_str": "null"}, "PORT=null"),
+        ({"extra": "allow"}, "PORT=1\nREGION=north\nLOG__LEVEL=info"),
     ],
 )
 def test_class_gets_the_same_as_from_its_env_file(options, content, tmp_path):

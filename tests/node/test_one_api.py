@@ -160,12 +160,31 @@ def test_class_of_a_client_points_to_connect(kind):
         ({"tls_cert": "a.pem"}, "tls_cert= and tls_key= belong together"),
         ({"admin_password": "a", "password_min_length": 8}, "admin_password= is shorter than password_min_length=8"),
         ({"backup_every": "1h"}, "need both backup_every= and backup_folder="),
+        ({"port": "abc"}, "port = 'abc': must be a whole number"),
+        ({"port": 70000}, "port = 70000: must be a whole number"),
+        ({"push_merge_ms": "soon"}, "push_merge_ms = 'soon': must be a number"),
     ],
 )
 def test_errors_name_arguments(settings, text):
     with pytest.raises(nacos_core.SettingsError) as caught, nacos_core.open_node(**settings):
         pass
     assert (text in str(caught.value), "--" in str(caught.value)) == (True, False), caught.value
+
+
+def test_error_of_a_cluster_names_its_argument():
+    opening = nacos_core.open_cluster(election_timeout_ms="x")
+    with pytest.raises(nacos_core.SettingsError, match="election_timeout_ms = 'x'"), opening:
+        pass
+
+
+def test_cluster_outlasts_the_loss_of_each_leader():
+    with nacos_core.open_cluster() as cluster, cluster.client(request_timeout_seconds=PATIENCE_S) as client:
+        for number in range(4):
+            cluster.kill(cluster.leader(PATIENCE_S))
+            cluster.leader(PATIENCE_S)
+            client.config.publish("round", str(number))
+            cluster.start_all()
+        assert client.config.get("round").text == "3"
 
 
 def test_second_start_points_to_the_recipes(tmp_path):

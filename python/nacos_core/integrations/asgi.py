@@ -91,13 +91,14 @@ class Registration:
         if os.environ.get("SERVER_SOFTWARE", "").startswith("gunicorn/"):
             _logger.warning("service %s loses this instance during SIGHUP: under gunicorn, use register", self._service)
         leave = partial(anyio.to_thread.run_sync, partial(presence.leave, drain=False))
-        has_lifespan = False
+        has_lifespan = has_left = False
 
         async def receive_event() -> Message:
-            nonlocal has_lifespan
+            nonlocal has_lifespan, has_left
             has_lifespan = True
             if (message := await receive())["type"] == "lifespan.shutdown":
                 await leave()
+                has_left = True
             return message
 
         async def send_event(message: Message) -> None:
@@ -116,7 +117,8 @@ class Registration:
                     await receive_event()
                     await send_event({"type": f"lifespan.{step}.complete"})
             tasks.cancel_scope.cancel()
-        await leave()
+        if not has_left:  # after Ctrl-C, uvicorn cancels a lifespan that still waits, and reports it as broken
+            await leave()
         if failure is not None:
             raise failure
 

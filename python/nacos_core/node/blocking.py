@@ -111,7 +111,7 @@ class BlockingCluster(WithBlockingClient, Part[EmbeddedCluster]):
     kill = blocking(EmbeddedCluster.kill)
 
     def restart(self, number: Member) -> BlockingNode:
-        """Restart a node with its data. If it is running, kill it first."""
+        """Restart a node with its data. If it is running, kill it first. ``start_all`` waits until it serves."""
         return BlockingNode(self._background.wait_for(self._cluster.restart(number)))
 
     def start(self, number: Member) -> BlockingNode:

@@ -119,14 +119,14 @@ class EmbeddedCluster(Visited, WithClient):
 
     @awaited
     async def restart(self, number: Member) -> Node:
-        """Restart a node with its data. If it is running, kill it first."""
+        """Restart a node with its data. If it is running, kill it first. ``start_all`` waits until it serves."""
         if self.number_of(number) in self._running:
             await self.kill(number)
         return await self.start(number)
 
     @awaited
     async def start_all(self) -> None:
-        """Start all nodes, then wait until there is a leader and every node serves clients.
+        """Start the nodes that do not run, then wait until there is a leader and every node serves clients.
 
         Raises:
             trio.TooSlowError: the cluster was not ready in time.

@@ -98,8 +98,10 @@ def open_node(
     """
 
     def open() -> AbstractAsyncContextManager[Node]:
-        plain = Settings(host=host, port=port, push_merge_ms=push_merge_ms, admin_password=admin_password)
-        chosen = _choose(plain, data=data, auth=auth, insecure=insecure, data_key_file=data_key_file, **settings)
+        _check_numbers(push_merge_ms=push_merge_ms)
+        plain = Settings(host=host, port=None, push_merge_ms=push_merge_ms, admin_password=admin_password)
+        named = {"port": port, "data": data, "auth": auth, "insecure": insecure, "data_key_file": data_key_file}
+        chosen = _choose(plain, **named, **settings)
         return embed_node(chosen, _EMBEDDED, StartWatch(start_timeout_seconds))
 
     return Opening(open, lambda background: BlockingNode(background.resource))
@@ -131,6 +133,7 @@ def open_cluster(
     async def open() -> AsyncIterator[EmbeddedCluster]:
         if own := settings.keys() & OF_ONE_MEMBER:
             raise SettingsError(f"open_cluster chooses {min(own)} for each node: to set it, open each with open_node")
+        _check_numbers(count=count, election_timeout_ms=election_timeout_ms, heartbeat_ms=heartbeat_ms)
         members = cluster_settings(count, election_timeout_ms=election_timeout_ms, heartbeat_ms=heartbeat_ms)
         shared = {"auth": auth, "admin_password": admin_password, "data_key_file": data_key_file, **settings}
         with open_temporary_folder("nacos-core-cluster-") as folder:
@@ -141,6 +144,12 @@ def open_cluster(
                 yield cluster
 
     return Opening(open, BlockingCluster)
+
+
+def _check_numbers(**given: object) -> None:
+    for name, value in given.items():
+        if not isinstance(value, int | float):
+            raise SettingsError(f"{name} = {value!r}: must be a number")
 
 
 def _choose(plain: Settings, **given: object) -> Settings:

@@ -323,13 +323,26 @@ def test_reloading_server_does_not_wait_for_callers(
 
 
 @pytest.mark.thorough
+def test_ctrl_c_ends_the_lifespan_without_a_traceback(
+    node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
+) -> None:
+    handler = "import signal, fastapi\nsignal.signal(signal.SIGINT, signal.default_int_handler)\n"
+    (tmp_path / "payments.py").write_text(handler + PAYMENTS.replace("(plain,", "(fastapi.FastAPI(),"))
+    with serve(tmp_path, node.url, f"{UVICORN} payments:asgi --lifespan on") as server:
+        wait_until(lambda: client.naming.list("payments").hosts)
+        server.send_signal(signal.SIGINT)
+        server.wait(PATIENCE_S)
+    assert not client.naming.list("payments").hosts
+
+
+@pytest.mark.thorough
 def test_fork_finds_no_half_done_import_or_step(node: NodeThread) -> None:
     """The master of gunicorn forks right after it has connected."""
     program = f"""
         import os, sys, threading, time, nacos_core
 
         client = nacos_core.connect("{closed_address()}", username="ann", password="a long password")
-        print("httpcore" in sys.modules, flush=True)
+        print("httpcore2" in sys.modules, flush=True)
         has_begun, done = threading.Event(), []
         client._background._loop.call_soon_threadsafe(lambda: done.append(has_begun.set() or time.sleep(1.5)))
         has_begun.wait()

@@ -42,6 +42,7 @@ class VariableNames:
         self._delimiter = self._fold(options.get("env_nested_delimiter") or _DELIMITER)
         self._splits_count_max = options.get("env_nested_max_split") or STEPS_COUNT_MAX
         self._aliases = {self._fold(each) for each in _list_aliases(schema)}
+        self._keeps_others = options.get("extra") == "allow" and "case_sensitive" in options
         self._ignores_empty = bool(options.get("env_ignore_empty"))
         self.none_text: str | None = options.get("env_parse_none_str")
 
@@ -59,6 +60,8 @@ class VariableNames:
         if relax(name) in self._fields:
             return [name]
         first, *others = steps = self._fold(name).split(self._delimiter, self._splits_count_max)
+        if self._keeps_others and self._fields and relax(first) not in self._fields:
+            return [self._fold(name)]
         return [name[: len(first)], *others] if all(steps) else [name]
 
 
