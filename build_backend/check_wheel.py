@@ -34,6 +34,7 @@ COMMAND = Path(sysconfig.get_path("scripts"), "nacos-core.exe" if IS_WINDOWS els
 PYTHON_IN_VENV = "Scripts/python.exe" if IS_WINDOWS else "bin/python"
 TIMEOUT_SECONDS = 120
 PURE_SUFFIX = "-py3-none-any.whl"
+WORD = re.compile(r"[<>=!~]+[^\s,;()]*|[^\s,;()<>=!~]+")  # the build tools differ in the order of bounds
 ONLY_FOR_NODES = re.compile(r"(trio|bcrypt)\b(?!.*\bextra\b).*")
 """Dependencies of the native wheels that the wheel for any platform has only in extras."""
 ONLY_NATIVE = re.compile(
@@ -71,7 +72,7 @@ def read_wheel(wheel: Path) -> dict[str, object]:
                 found["description"] = message.get_payload().strip()
                 for field in message:
                     values = [each for each in message.get_all(field) if not ONLY_FOR_NODES.fullmatch(each)]
-                    found[field] = sorted(sorted(re.findall(r"[^\s,;()]+", each)) for each in values)
+                    found[field] = sorted(sorted(WORD.findall(each)) for each in values)
             case "entry_points.txt":
                 found[name] = content.replace(b" ", b"").split()
             case "RECORD" | "WHEEL":

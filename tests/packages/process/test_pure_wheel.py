@@ -8,10 +8,12 @@ import runpy
 import subprocess
 import sys
 import zipfile
+from importlib.metadata import distribution
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
+from packaging.requirements import Requirement
 
 import nacos_core
 from support.commands import Commands, Printed
@@ -104,9 +106,16 @@ def test_wheel_has_all_modules_and_nothing_built(wheel: Path) -> None:
 def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         described = email.message_from_bytes(archive.read(f"nacos_core-{nacos_core.__version__}.dist-info/METADATA"))
-    needed = {each.partition(">")[0] for each in described.get_all("Requires-Dist", []) if "extra" not in each}
+    needed = {Requirement(each).name for each in described.get_all("Requires-Dist", []) if "extra" not in each}
     for_http = {"h2", "httpcore2", "httpx", "httpx2"}
     assert needed == {"anyio", "click", "jinja2", "msgspec", "python-dotenv", "pyyaml", "rich", *for_http}
+
+
+def test_requirements_equal_those_of_the_native_package(wheel: Path, tmp_path: Path) -> None:
+    read = runpy.run_path(str(ROOT / "build_backend" / "check_wheel.py"))["read_wheel"]
+    with zipfile.ZipFile(tmp_path / "native.whl", "w") as native:
+        native.writestr("native.dist-info/METADATA", distribution("nacos-core").read_text("METADATA"))
+    assert read(tmp_path / "native.whl")["Requires-Dist"] == read(wheel)["Requires-Dist"]
 
 
 @pytest.mark.thorough
@@ -116,7 +125,7 @@ def test_wheel_is_reproducible(wheel: Path, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("name", "old", "new", "difference"),
-    [("METADATA", b"h2>=", b"h3>=", "Requires-Dist"), ("LICENSE", b"Apache", b"Other", "LICENSE")],
+    [("METADATA", b"click>=", b"clack>=", "Requires-Dist"), ("LICENSE", b"Apache", b"Other", "LICENSE")],
 )
 @pytest.mark.thorough
 def test_release_refuses_wheels_that_differ(
