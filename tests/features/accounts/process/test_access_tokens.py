@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import time
+from hashlib import md5
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -113,6 +114,8 @@ def test_expired_token_gets_no_answers_and_no_pushes(new_node: NodeThread) -> No
         assert listen(connection, secret)["success"]
         publish(accounts, "before the end")
         connection.wait_push("ConfigChangeNotifyRequest")
+        current = phrases.listen(("a", md5(b"before the end").hexdigest()), tenant="dev")
+        connection.call("ConfigBatchListenRequest", current, {"accessToken": secret})  # ends the reminders
         node.advance(seconds=602)
         for headers in (bearer, basic("x", secret)):
             answer = call_http(node.port, "GET", METRICS, headers=headers)
