@@ -175,10 +175,10 @@ class Node(NodeParts, Visited, WithClient):
         """
         if os.getpid() != self._process_id or self._is_abandoned:
             return
-        self.naming.close()
-        withdraw_own_clients(self._host)
+        if is_embedded := self._runtime.shares_interpreter:
+            self.naming.close()
+            withdraw_own_clients(self._host)
         if not self._is_drained:
-            is_embedded = self._runtime.shares_interpreter
             self._is_drained = await drain(self._host, self._reactor, self._listeners, is_embedded=is_embedded)
 
     async def serve_stream(

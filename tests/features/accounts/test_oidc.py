@@ -198,7 +198,7 @@ async def test_overflow_of_groups_is_named(remote: Remote, claims: dict[str, Any
         await redeem()
 
 
-@pytest.mark.parametrize(("name", "value"), [("no_proxy", "fd00::/8"), ("https_proxy", "ftp://127.0.0.1:1")])
+@pytest.mark.parametrize(("name", "value"), [("all_proxy", "ftp://127.0.0.1:1"), ("https_proxy", "ftp://127.0.0.1:1")])
 async def test_unusable_proxy_variable_is_named(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
     monkeypatch.setenv("no_proxy", "localhost")
     monkeypatch.setenv(name, value)

@@ -176,7 +176,7 @@ class Provider:
             client = httpx2.AsyncClient(verify=self._tls, timeout=OIDC_REQUEST_SECONDS)
         except (httpx2.InvalidURL, ValueError, ImportError) as error:  # ImportError: a SOCKS proxy needs a library
             text = f"cannot use the variables HTTP_PROXY, HTTPS_PROXY, ALL_PROXY and NO_PROXY: {error}"
-            raise SignInFailed(f"{text}. NO_PROXY takes names and single IPv6 addresses, but no IPv6 ranges") from None
+            raise SignInFailed(text) from None
         headers = {"Accept": "application/json"} | ({"Authorization": authorization} if authorization else {})
         try:
             async with client:

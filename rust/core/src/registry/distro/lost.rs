@@ -55,7 +55,7 @@ impl Registry {
         self.remove_for_owners(self.lost_links(key, address), now_ms);
     }
 
-    /// Note that a client has deregistered an address which it has not registered at this node.
+    /// Note that a client has deregistered an address. A closed connection does not count: its client may have moved.
     pub fn note_withdrawal(&mut self, key: KeyParts<'_>, address: (&str, u16)) {
         let links = self.remote_links(key, address);
         if let Some(distro) = &mut self.distro {

@@ -141,8 +141,7 @@ impl Registry {
         if revision >= owner.revision {
             (owner.revision, owner.changed_ms) = (revision, now_ms);
         }
-        let is_own = distro.is_own(link);
-        self.update_visibility(Some(link), is_own)
+        self.update_visibility(Some(link))
     }
 
     /// Give a record the next version of this node. A record of another owner becomes this node's.
@@ -182,11 +181,10 @@ impl Registry {
         if distro.stamp(link).is_none() {
             return DigestChange::default();
         }
-        let is_own = distro.is_own(link);
         distro.forget_change(link);
         distro.moves.forget(link);
         distro.stamps[link as usize] = Stamp::default();
-        self.update_visibility(None, is_own)
+        self.update_visibility(None)
     }
 
     /// Return whether the record of a publication belongs to another node.

@@ -31,8 +31,8 @@ pub(in super::super) fn visible<'a>(
 
 impl Registry {
     /// Update which entries of duplicate instances are hidden. Return the effect on the digest of the service's
-    /// instance list, without the entries of `link`, which the caller handles. `is_own`: a record of this node has changed.
-    pub(super) fn update_visibility(&mut self, link: Option<u32>, is_own: bool) -> DigestChange {
+    /// instance list, without the entries of `link`, which the caller handles.
+    pub(super) fn update_visibility(&mut self, link: Option<u32>) -> DigestChange {
         let (mut change, mut switched) = (DigestChange::default(), Vec::new());
         let Some(distro) = &mut self.distro else { return change };
         for hash in distro.instance_index.take_changed_duplicates() {
@@ -46,9 +46,6 @@ impl Registry {
                     let hide = Some(distro.stamps[of as usize].owner) != winner;
                     if !distro.set_hidden((of, at), hide) || Some(of) == link {
                         continue;
-                    }
-                    if is_own && !hide {
-                        distro.moves.withdrawn.insert(of, None);
                     }
                     let publication = self.publications.get(of);
                     let entry = std::iter::once(&publication.value.entries.as_slice()[at as usize]);

@@ -87,11 +87,8 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 Ok(REGISTER)
             }
             DEREGISTER => {
-                // After a crash of its member, a client may deregister before it has registered again.
-                if !state.stores.registry.is_published_by(call.client.connection, service.key())
-                    && let Some(Ok(it)) =
-                        input.map(|it| state.stores.admission.read(it, &service, true, IdStyle::AsSent))
-                {
+                // The client may come from a member that has crashed, with or without a new registration.
+                if let Some(Ok(it)) = input.map(|it| state.stores.admission.read(it, &service, true, IdStyle::AsSent)) {
                     state.stores.write_quietly().registry.note_withdrawal(service.key(), (&it.ip, it.port));
                 }
                 withdraw(state, call, &service);

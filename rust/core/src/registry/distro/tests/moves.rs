@@ -142,6 +142,7 @@ fn withdrawn_elsewhere() -> (Registry, Registry) {
         registry.distro_apply(&registration, NOW_MS).unwrap();
     }
     register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
+    b.note_withdrawal(KEY, ("10.0.0.1", 80));
     b.withdraw(&Publisher::Connection(1), KEY, NOW_MS + 2);
     b.distro_end_moves(NOW_MS + 3);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"], "the first owner may still have such a client");
