@@ -140,7 +140,7 @@ async def test_dead_leader_whose_clients_have_moved_needs_no_person(fleet: Fleet
 
 @pytest.mark.thorough
 @story
-async def test_delivery_reminds_a_client_that_reports_only_when_notified(fleet: Fleet) -> None:
+async def test_client_that_reports_only_when_notified_is_current_without_a_look(fleet: Fleet) -> None:
     await fleet.add(1, polls=False)
     for path, find_behind in (
         ("delivery", lambda found: found["clients"][0]["isBehind"]),
@@ -153,7 +153,7 @@ async def test_delivery_reminds_a_client_that_reports_only_when_notified(fleet: 
         for _ in range(2):
             behind.append(find_behind(await fleet.do("GET", f"cs/config/{path}", api="console")))
             await trio.sleep(1)
-        assert behind == [True, False]
+        assert behind == [False, False]
 
 
 @pytest.mark.thorough
