@@ -202,7 +202,7 @@ def test_type_checker_knows_the_readme_and_the_settings(tmp_path):
     wrong = [
         'open_node(tls_crt="a")',
         'open_node(threads="two")',
-        'open_cluster(log_format="xml")',
+        "open_cluster(log_format=1)",
         "open_cluster(port=1)",
     ]
     right = 'open_node(cluster=["a:1"], backup_every="1h", tls_cert="a.pem", cluster_secret="s")'

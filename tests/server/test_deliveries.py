@@ -193,7 +193,7 @@ async def test_config_change_does_not_wait_for_an_acknowledgement(autojump_clock
         world.publish(b"1")
         world.publish(b"2")
         client.acknowledge()
-        await trio.sleep(100)
+        await trio.sleep(0.25)  # before the first reminder
         assert client.times == [0.0, 0.0]
 
 
@@ -249,7 +249,7 @@ async def test_refused_push_is_repeated_after_the_pause_and_counted(autojump_clo
         client.acknowledge(500)
         await trio.sleep(2.75)
         client.acknowledge()
-        await trio.sleep(100)
+        await trio.sleep(0.25)  # before the first reminder
         assert client.times == [0.0, 2.5]
         metrics = world.pushes.config_metrics
         assert metrics.lately == PushCounts(1, 1, waited_seconds=0.75, waited_seconds_max=0.75)

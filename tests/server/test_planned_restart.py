@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -247,7 +248,7 @@ def test_instances_wait_for_a_client_that_registers_late() -> None:
         await nodes[own].naming.register("orders", "10.0.0.1", 80)
         await until(lambda: nodes.listed(leader) and nodes.listed(other), 1)
         nodes.kill(own)
-        nodes[other].standing.note_client("Nacos-Python-Client:v3.2.0")
+        nodes[other].standing.note_client(SimpleNamespace(client_version="Nacos-Python-Client:v3.2.0", labels={}))
         await trio.sleep(34)
         assert nodes.listed(leader) == nodes.listed(other) == ["10.0.0.1"]
         await until(lambda: not nodes.listed(leader) and not nodes.listed(other), 4)

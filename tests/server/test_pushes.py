@@ -74,6 +74,12 @@ class Hub:
         self._send("config")
         return []
 
+    def await_reports(self, *_key: str) -> None:
+        return None
+
+    def remind(self, now_ms: int, **rules: Any) -> tuple[int, bool]:
+        return 0, False
+
     def retry_pushes(self, now_ms: int, **rules: Any) -> None:
         return None
 
@@ -221,10 +227,13 @@ async def test_datagram_without_acknowledgement_is_sent_once_more(
         world.hub.subscribers.clear()
         world.service_changes()
         if is_acknowledged:
-            world.pushes.record_udp_ack(address, 0)
+            for stamp in (0, 1):  # the first list, and the change that waits for it
+                world.pushes.record_udp_ack(address, stamp)
+                await trio.sleep(0.1)
         await trio.sleep(100)
         sent = [(round(when - world.began, 3), to, datagram) for when, to, datagram in world.datagrams.sent]
-        assert sent == [(0.0, address, b"0"), (10.0, address, b"0")][: 1 if is_acknowledged else 2]
+        times = [0.0] if is_acknowledged else [3.0, 13.0]
+        assert sent == [(0.0, address, b"0"), *((when, address, b"1") for when in times)]
 
 
 async def test_users_without_permission_get_no_notification(

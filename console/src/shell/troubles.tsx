@@ -11,6 +11,8 @@ export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
+  list_large: "实例列表接近客户端的大小上限",
+  list_too_large: "实例列表超过客户端的大小上限",
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
   application_refused: "有应用的请求反复被拒绝（{reason}）：运行 `nacos-core access report` 查看是哪个应用",
   audit_short: "审计日志即将写满，之后写入最多的用户的记录会在保留期结束前被删除：请把 audit.jsonl 发送到日志收集系统，或调低 --config-history-days",

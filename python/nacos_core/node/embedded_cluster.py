@@ -11,7 +11,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.common.own_servers import OwnServers
-from nacos_core.errors import StartError
+from nacos_core.errors import SettingsError, StartError
 from nacos_core.node.clients import WithClient, describe_own
 from nacos_core.node.node import Node
 from nacos_core.node.running import run_node
@@ -148,7 +148,7 @@ class EmbeddedCluster(Visited, WithClient):
         """
         number = self.number_of(number)
         started: list[Node] = []
-        failures: list[StartError] = []
+        failures: list[StartError | SettingsError] = []
         bound = trio.Event()
 
         def announce(node: Node) -> None:
@@ -162,7 +162,7 @@ class EmbeddedCluster(Visited, WithClient):
                 try:
                     async with run_node(self._settings[number], announce=announce, runtime=self._runtime_of(number)):
                         await trio.sleep_forever()
-                except StartError as error:
+                except (StartError, SettingsError) as error:
                     if bound.is_set():
                         raise
                     failures.append(error)
