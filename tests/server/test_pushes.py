@@ -255,6 +255,8 @@ async def test_users_without_permission_get_no_notification(
                 hang_ms=600_000,
             )
             world.pushes.add_long_poll(poll)  # type: ignore[arg-type]
+            world.pushes.record_udp_ack(("10.0.0.1", port), port - 1)  # the first list
+        world.datagrams.sent.clear()
         world.hub.denied.add("bob")
         world.service_changes()
         world.config_changes()
