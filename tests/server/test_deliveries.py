@@ -193,8 +193,9 @@ async def test_config_change_does_not_wait_for_an_acknowledgement(autojump_clock
         world.publish(b"1")
         world.publish(b"2")
         client.acknowledge()
-        await trio.sleep(0.25)  # before the first reminder
-        assert client.times == [0.0, 0.0]
+        await trio.sleep(100)
+        reminders = [0.75, 5.75, 12.75, 21.75, 32.75, 45.75, 60.75, 77.75, 96.75]  # it never reports its version
+        assert client.times == [0.0, 0.0, *reminders]
 
 
 async def test_held_listener_hears_of_changes_when_its_hold_ends(autojump_clock) -> None:
@@ -256,6 +257,9 @@ async def test_refused_push_is_repeated_after_the_pause_and_counted(autojump_clo
         metrics.count_anew()
         assert (world.pushes.config_metrics.lately.count, metrics.ever.count) == (0, 2)
         assert world.pushes.service_metrics.ever.count == 0
+        await trio.sleep(100)
+        reminders = [3.75, 8.75, 15.75, 24.75, 35.75, 48.75, 63.75, 80.75, 99.75]  # it never reports its version
+        assert client.times == [0.0, 2.5, *reminders]
 
 
 async def test_late_acknowledgement_releases_the_newest_list(autojump_clock) -> None:
