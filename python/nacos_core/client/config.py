@@ -211,10 +211,10 @@ class ConfigClient:
         """Remove a configuration. Succeed if it does not exist. The history keeps ``message``.
 
         Raises:
-            Unreachable, ServerRefused: as ``get``.
+            Unreachable, OutcomeUnknown, ServerRefused: as ``publish``.
         """
         fields = self._names(data_id, group) | ({"changeMessage": message} if message else {})
-        await self._requests.request("ConfigRemoveRequest", fields, GrpcResponse)
+        await self._requests.request("ConfigRemoveRequest", fields, GrpcResponse, is_repeatable=False)
         self._own_writes.note((group, data_id), lambda config: config is None)
 
     @asynccontextmanager

@@ -127,6 +127,7 @@ class NamingClient:
         Raises:
             SettingsError: an argument has the wrong type.
             Unreachable: no server responds; the instance is not registered.
+            OutcomeUnknown: the request for a persistent instance was sent but not confirmed.
             ServerRefused: the server refused the request.
         """
         instance = Instance(
@@ -187,6 +188,7 @@ class NamingClient:
 
         Raises:
             Unreachable: no server responds. An ephemeral instance then disappears when the lost connection expires.
+            OutcomeUnknown: the request for a persistent instance was sent but not confirmed.
             ServerRefused: the server refused the request.
         """
         instance = Instance(ip=ip, port=port, cluster=cluster, ephemeral=ephemeral)
@@ -520,8 +522,9 @@ class NamingClient:
             self._own_writes.note(key, is_shown, (each.ip, each.port, each.cluster))
 
     async def _write(self, type: str, key: Key, fields: dict[str, object], at: Connected | None = None) -> None:
-        try:
-            await self._session.request(type, fields, GrpcResponse, at=at)
+        try:  # others may have changed a persistent instance since, but an ephemeral one belongs to this client
+            is_repeatable = type != "PersistentInstanceRequest"
+            await self._session.request(type, fields, GrpcResponse, is_repeatable=is_repeatable, at=at)
         except ServerRefused as error:
             if error.code == NO_HANDLER and type == "BatchInstanceRequest":
                 raise ServerRefused(_NO_BATCHES, error.code) from None

@@ -298,9 +298,10 @@ class Session:
                         raise
                     if was_sent and error.was_sent:
                         raise OutcomeUnknown(f"{current.server}: {error}; the outcome is unknown") from None
+                    was_sent = False
                     await self._wait_until_disconnected(current)
                 except _TokenRefused:
-                    continue
+                    was_sent = False
                 except ServerRefused as error:
                     if error.code != _UNKNOWN_TO_REGISTRY:
                         raise

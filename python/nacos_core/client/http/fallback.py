@@ -90,8 +90,8 @@ class Fallback:
 
     async def _send_grpc(self, type: str, fields: object, response_type: type[Response], options: Fields) -> Response:
         remote = self._remote
-        if remote and type in _ADMIN_METHODS:  # a second removal would be "unchanged", or hit a later version
-            options |= {"more_headers": remote.headers, "is_repeatable": False}
+        if remote and type in _ADMIN_METHODS:
+            options |= {"more_headers": remote.headers}
         response = await Session.request(self._session, type, fields, response_type, **options)
         if remote and response.change is not None:
             remote.keep_receipt(response.change)
