@@ -133,6 +133,7 @@ def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: No
             await admin.roll_back("a", changed.id)  # the unreachable server is skipped
         async with Admin(parse_servers(f"{breaking},{node.url}"), "public") as admin:
             assert len(await admin.history("a")) == 3
+        async with Admin(parse_servers(f"{breaking},{node.url}"), "public") as admin:  # it does not avoid that server
             with pytest.raises(OutcomeUnknown, match="the outcome is unknown"):
                 await admin.roll_back("a", changed.id)
             assert len(await admin.history("a")) == 3, "the write was not repeated at the other server"

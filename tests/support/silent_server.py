@@ -13,13 +13,16 @@ if TYPE_CHECKING:
 
 class _Breaking(StreamRequestHandler):
     def handle(self) -> None:
+        is_check = b"/liveness " in self.rfile.readline()
         while self.rfile.readline().strip():
             pass
+        if is_check:
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
 
 
 @contextmanager
 def disconnecting_server() -> Iterator[str]:
-    """Run the server and yield its URL. It closes each connection after the headers of a request."""
+    """Run the server and yield its URL. It closes each connection after the headers, unless they ask for liveness."""
     with ThreadingTCPServer(("127.0.0.1", 0), _Breaking) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
         thread.start()

@@ -41,6 +41,10 @@ class _NoLogin(Unreachable):
     """The server answers, but not with a token or a refusal."""
 
 
+class _NotYet(_NoLogin):
+    """The server cannot check a password at the moment, as during its start."""
+
+
 class Login:
     """Login of one user. Each server issues its own token.
 
@@ -85,6 +89,8 @@ class Login:
         except (AccessDenied, _NoLogin) as error:
             if not self.origin:
                 raise
+            if isinstance(error, _NotYet):
+                return {}
             self.failures[server] = AccessDenied(f"{error} ({self.username} with {self.origin})", 403)
             return {}
         return {"accessToken": token} | ({"Authorization": f"Bearer {token}"} if server in self._older_servers else {})
@@ -165,7 +171,8 @@ def _read(server: ServerAddress, response: "Response") -> _LoggedIn:
     if demands_tls(response.status, response.body):
         raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
     remedy = f"; {PATH_REMEDY}" if response.status == 404 else ""
-    raise _NoLogin(f"{server}: login failed with HTTP status {response.status}{remedy}")
+    kind = _NotYet if response.status == 503 else _NoLogin
+    raise kind(f"{server}: login failed with HTTP status {response.status}{remedy}")
 
 
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:

@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotSupported, Unreachable
+from nacos_core.client.http.confirmation import Declined
 from nacos_core.results.values import ChangedValue, NamedValue, Preview, ValueDetails
 
 if TYPE_CHECKING:
@@ -25,13 +26,13 @@ async def has_values(admin: "AdminApi") -> bool:
     failures = []
     for server in admin.servers:
         try:
-            await admin.at(server).request("GET", f"{VALUE_PATH}/list", {})
+            await admin.at(server).without_confirmation().request("GET", f"{VALUE_PATH}/list", {})
         except NoSuchRoute:
             return False
         except AccessDenied:  # other servers and proxies may ask for a login before they look at the path
             if await admin.at(server).identify() != "nacos-core":
                 raise
-        except Unreachable as error:
+        except (Unreachable, Declined) as error:
             failures.append(error)
     if len(failures) == len(admin.servers):
         raise failures[0]

@@ -11,15 +11,18 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 from urllib.parse import unquote
 
+from nacos_core.common.names import CONFIRM_HEADER
 from nacos_core.errors import Denied
 from nacos_core.server import responses
 from nacos_core.server.access_notes import note_login, note_route_for_people
 from nacos_core.server.applications import has_open_routes, is_open, is_used_by_applications
 from nacos_core.server.authorization import check_administrator, check_reader, refuse_busy
-from nacos_core.server.call import INTERNAL_ERROR
+from nacos_core.server.call import INTERNAL_ERROR, Call
 from nacos_core.server.compatibility import Compatibility
+from nacos_core.server.confirmation import run_confirmed
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import Operation, PathOperations, Route
+from nacos_core.server.response_styles import style_of
 from nacos_core.server.responses import Reply
 from nacos_core.server.routes import Routes
 
@@ -122,6 +125,9 @@ class HttpDispatcher:
             self._refuse(request, 403, _FOREIGN)
         elif (name := _find_cut_off(request, operations)) is not None:
             self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
+        elif CONFIRM_HEADER in request.headers:
+            call = Call(self._context, request, operation.route.version, style_of(operation.route.path))
+            run_confirmed(call, partial(operation.handle, self._context, request))
         else:
             operation.handle(self._context, request)
 

@@ -8,7 +8,7 @@ from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack, cast
 
 from msgspec.structs import replace
 
-from nacos_core.client.administration.notes import respell
+from nacos_core.client.administration.notes import collect_warnings, is_about_old_data, respell
 from nacos_core.client.administration.terms import (
     AnyChange,
     Change,
@@ -281,7 +281,10 @@ class Configurations(ConfigClient):
         """Return the differences between a folder and the server, with all mistakes. Change nothing."""
         from nacos_core.client.administration.folders.apply import Run
 
-        return await self._session.remote.explain(Run(self._session.remote, Path(folder), scope).plan())
+        with collect_warnings() as warnings:
+            plan = await self._session.remote.explain(Run(self._session.remote, Path(folder), scope).plan())
+        plan.warnings += filter(is_about_old_data, warnings)
+        return plan
 
     @submittable
     async def apply(

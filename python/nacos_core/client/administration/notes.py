@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 LOGGER: Final = logging.getLogger("nacos_core.client.administration")
 PENDING: Final = ("draft", "open", "scheduled")
 
+_OLD_DATA: Final = "no leader has confirmed this answer"
 _COLLECTED: Final = ContextVar[tuple[list[str], ...]]("collected_warnings", default=())
 
 _SWITCHES: Final = (
@@ -75,6 +76,20 @@ def warn(*texts: str) -> None:
         LOGGER.warning("%s", text)
     for collected in _COLLECTED.get():
         collected += texts
+
+
+def warn_of_old_data(server: object, *, is_logged: bool) -> None:
+    """Warn that an answer is not confirmed. The record is marked, because it decides the exit code of some commands."""
+    text = f"{_OLD_DATA}: the data of {server} may lack the latest changes"
+    if is_logged:
+        LOGGER.warning("%s", text, extra={"is_unconfirmed": True})
+    for collected in _COLLECTED.get():
+        collected += [] if text in collected else [text]
+
+
+def is_about_old_data(text: str) -> bool:
+    """Return whether a warning is one of ``warn_of_old_data``."""
+    return text.startswith(_OLD_DATA)
 
 
 def format_time(stamp: int | str) -> str:

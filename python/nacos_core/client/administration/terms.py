@@ -9,6 +9,7 @@ import msgspec
 
 from nacos_core.client.administration.notes import collect_warnings, respell, warn
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
+from nacos_core.client.http.confirmation import requiring_confirmation
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
@@ -172,7 +173,7 @@ def submittable(
 
     @wraps(write)
     async def call(*arguments: Parameters.args, **named: Parameters.kwargs) -> Change[Details]:
-        with collect_warnings() as warnings:
+        with collect_warnings() as warnings, requiring_confirmation():
             change = await _read_state(write(*arguments, **named))
         return msgspec.structs.replace(change, warnings=tuple(dict.fromkeys((*warnings, *change.warnings))))
 

@@ -1,25 +1,35 @@
-"""The one way of administration to send a request: with the login, to the first server that answers."""
+"""The one way of administration to send a request: with the login, to the first server that can answer it.
+
+A request for stored data asks its member to let the leader confirm that data. A member that is silent, does not serve
+or has no leader is passed over. A write goes to the next member only if it is certain that no handler has seen it.
+"""
 
 import copy
+import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Self, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Self, TypeAlias, TypeVar
 from urllib.parse import urlencode
 
+import anyio
 import anyio.to_thread
 
 from nacos_core import limits
-from nacos_core.client.errors import AccessDenied, ClientClosed, NoSuchRoute, Unreachable
+from nacos_core.client.administration.notes import warn_of_old_data
+from nacos_core.client.errors import AccessDenied, ClientClosed, NoSuchRoute, NotFound, Unreachable
+from nacos_core.client.http.confirmation import PREPARATION, Declined, Unconfirmed, needs_confirmation
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.dialects import V3, Dialect
 from nacos_core.client.http.location import AGENT, identify, is_before, locate
+from nacos_core.client.http.members import Members, Standing, run_watched
 from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.http.responses import NoSuchPath, OnReceipt, read_response
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
+from nacos_core.common.names import CONFIRM_HEADER
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -28,12 +38,25 @@ if TYPE_CHECKING:
 
 CLIENT_TRANSFER_SECONDS: Final = 300.0
 """Maximum silence of the server while it packs or unpacks an archive."""
+CLIENT_PATIENCE_SECONDS: Final = 3.0
+"""How long a request is repeated while members decline it and none takes it. An election is shorter."""
+CLIENT_CHECK_SECONDS: Final = 10.0
+"""Minimum time for the answer to a check, while a server works on a long request."""
+_ROUND_PAUSE_SECONDS: Final = 0.1
+_CHECK: Final = Request("GET", "/nacos/v3/admin/core/state/liveness")
+"""Any response will do, so older servers need not have this path."""
 _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 
 FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
 ReadBody: TypeAlias = Callable[["Response"], Awaitable[Any]]
 """Reads a successful response that is not JSON."""
+Result = TypeVar("Result")
+_Send: TypeAlias = Callable[[ServerAddress, Request], Awaitable[Result]]
+
+
+class _Slow(Unreachable):
+    """A server has not answered a check in time."""
 
 
 class AdminApi:
@@ -62,6 +85,10 @@ class AdminApi:
         self.dialect = V3
         """The version that requests for configurations try first: the last one that a server has understood."""
         self._located: dict[ServerAddress, ServerAddress] = {}
+        self._members = Members()
+        self._has_choice = len(self.servers) > 1
+        self._is_pinned = False
+        self._confirms = True
         self._find_headers: FindHeaders | None = None
         self._on_receipt: OnReceipt | None = None
         self._silence_seconds = max(timeout_seconds, answer_seconds)
@@ -83,9 +110,15 @@ class AdminApi:
         await self._http.aclose()
 
     def at(self, server: ServerAddress) -> Self:
-        """Return a copy for one of the servers."""
+        """Return a copy for one of the servers. It raises ``Declined`` at once, so that its caller can try the next."""
         other = copy.copy(self)
-        other.servers = (server,)
+        other.servers, other._is_pinned = (server,), True
+        return other
+
+    def without_confirmation(self) -> Self:
+        """Return a copy for questions about the server itself, which need no leader."""
+        other = copy.copy(self)
+        other._confirms = False
         return other
 
     def in_dialect(self, dialect: Dialect) -> Self:
@@ -139,28 +172,29 @@ class AdminApi:
         Raises:
             Unreachable, ServerRefused.
         """
+        if not queries:
+            return []
+        return await self._deliver(Request("GET", path, queries[0]), partial(self._read_many_at, rest=queries[1:]))
 
-        failures = []
-        for server in self.servers:
-            try:
-                return await self._read_many_at(server, path, queries)
-            except Unreachable as error:
-                failures.append(str(error))
-        raise Unreachable._of_all(failures)
-
-    async def _read_many_at(self, server: ServerAddress, path: str, queries: Sequence[Mapping[str, str]]) -> list[Any]:
+    async def _read_many_at(
+        self, server: ServerAddress, first: Request, rest: Sequence[Mapping[str, str]]
+    ) -> list[Any]:
+        """Only the first request needs a confirmation, because the data of a member never goes back."""
         from nacos_core.client.http import bulk  # http.client takes long to import
 
+        found = None
+        with suppress(NotFound, NoSuchPath):
+            found = await self._send_to(server, first, None)
         located, headers = await self._prepare(server)
         read = partial(bulk.read_many, headers=headers, tls=self.tls, timeout_seconds=self._silence_seconds)
         try:
-            return await anyio.to_thread.run_sync(read, located, path, queries, abandon_on_cancel=True)
+            return [found, *await anyio.to_thread.run_sync(read, located, first.path, rest, abandon_on_cancel=True)]
         except AccessDenied as error:
             raise explain_denial(error, self.login, located) from None
 
     async def identify(self) -> str:
         """Return "nacos-core", or "Nacos" with its version; empty if no such server answers."""
-        for server in self.servers:
+        for server in self._members.sort(self.servers):
             with suppress(Unreachable):
                 if kind := await identify(await self._locate(server), self.tls):
                     return kind
@@ -175,12 +209,13 @@ class AdminApi:
             OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
+        send = partial(self._send_to, read_body=read_body)
         try:
-            return await self._try_servers(request, read_body)
+            return await self._deliver(request, send)
         except AccessDenied as error:
             if not self._drop_old_tokens(error):
                 raise
-        return await self._try_servers(request, read_body)
+        return await self._deliver(request, send)
 
     def _drop_old_tokens(self, denied: AccessDenied) -> bool:
         """Return whether a new login may help. A client may outlive its token, as after a restore of the server."""
@@ -191,28 +226,122 @@ class AdminApi:
             self.login.forget(server)
         return True
 
-    async def _try_servers(self, request: Request, read_body: ReadBody | None) -> Any:
-        """Try the servers in their order. A write goes to the next one only if it was never sent."""
+    async def _deliver(self, request: Request, send: _Send[Result]) -> Result:
+        """Send a request to a member whose data is confirmed. Without one, a read takes any member and warns."""
         if self._http.is_closed:
             raise ClientClosed("this client is closed")
-        failures = []
-        for server in self.servers:
+        if not self._confirms or not needs_confirmation(request.path):
+            return await self._search(request, send)
+        preparation = PREPARATION.get()
+        if preparation is not None and preparation.is_over:
+            preparation = None
+        if preparation is not None and preparation.refusal is not None:
+            raise preparation.refusal
+        may_be_old = request.only_reads and preparation is None and not self._is_pinned
+        confirmed = request._replace(headers={**request.headers, CONFIRM_HEADER: "true"})
+        try:
+            result = await self._search(confirmed, send, is_urgent=may_be_old)
+        except Unconfirmed as refusal:
+            if preparation is not None and request.only_reads and not self._is_pinned:
+                preparation.refusal = refusal
+            if not may_be_old:
+                raise
+            return await self._search(request, partial(self._read_old, send))
+        self._members.note_leader()
+        if preparation is not None and not request.only_reads:
+            preparation.is_over = True
+        return result
+
+    async def _read_old(self, send: _Send[Result], server: ServerAddress, request: Request) -> Result:
+        try:
+            result = await send(server, request)
+        except NotFound:  # the object may exist by now
+            warn_of_old_data(server, is_logged=self._members.take_warning())
+            raise
+        warn_of_old_data(server, is_logged=self._members.take_warning())
+        return result
+
+    async def _search(self, request: Request, send: _Send[Result], *, is_urgent: bool = False) -> Result:
+        """Try the servers, and again for a short time while some decline.
+
+        Args:
+            is_urgent: after a wait in vain, leave out the servers that were silent then.
+        """
+        members, has_waited = self._members, self._members.is_leaderless
+        patience_seconds = 0 if has_waited or self._is_pinned else min(self.timeout_seconds, CLIENT_PATIENCE_SECONDS)
+        check_seconds = min(self.timeout_seconds, limits.CLIENT_CONNECT_SECONDS)
+        skips_silent = is_urgent and has_waited
+        failures: dict[ServerAddress, Unreachable | Declined] = {}
+        deadline = math.inf
+        while True:
+            servers, is_slow = members.sort(self.servers), False
+            for server in servers:
+                if skips_silent and members.standing_of(server) is Standing.SILENT:
+                    continue
+                try:
+                    return await self._try_server(server, request, send, check_seconds)
+                except (Unreachable, Declined) as error:
+                    failures[server], is_slow = error, is_slow or isinstance(error, _Slow)
+                    members.note(server, Standing.DECLINED if isinstance(error, Declined) else Standing.SILENT)
+            if any(isinstance(each, Declined) for each in failures.values()):
+                deadline = min(deadline, anyio.current_time() + patience_seconds)
+                if anyio.current_time() >= deadline:
+                    raise self._give_up(failures, has_waited=has_waited)
+                await anyio.sleep(_ROUND_PAUSE_SECONDS)
+            elif skips_silent:
+                skips_silent = False
+            elif is_slow and check_seconds < self.timeout_seconds and not self._is_pinned:
+                check_seconds = self.timeout_seconds  # a slow server is better than none
+            else:
+                raise Unreachable._of_all([str(each) for each in failures.values()])
+
+    def _give_up(self, failures: Mapping[ServerAddress, Unreachable | Declined], *, has_waited: bool) -> Declined:
+        """Return the error of a request that at least one server has declined."""
+        declined = [each for each in failures.values() if isinstance(each, Declined)]
+        if self._is_pinned:
+            return declined[0]
+        unconfirmed = [each for each in declined if isinstance(each, Unconfirmed)]
+        if not unconfirmed:
+            return declined[0]
+        if not has_waited:
+            self._members.note_no_leader()
+        return Unconfirmed(f"no leader accepts writes or confirms reads: {unconfirmed[0]}", unconfirmed[0].code)
+
+    async def _try_server(
+        self, server: ServerAddress, request: Request, send: _Send[Result], check_seconds: float
+    ) -> Result:
+        """Send a request to one server. Raise ``Unreachable`` or ``Declined`` if another server may get it."""
+        located = await self._locate(server)
+        if self._has_choice and not self._members.is_alive(server):  # a frozen process still accepts connections
             try:
-                return await self._send_to(server, request, read_body)
-            except NoSuchPath as error:
-                raise NoSuchRoute(str(error), partial(self._explain_absence, request.path, str(error))) from None
-            except Unreachable as error:
-                failures.append(str(error))
+                await self._check(located, check_seconds)
             except HttpFailure as error:
-                reason = f"{self._located.get(server, server)}: {explain(error, self.tls)}"
-                if error.was_sent and request.method != "GET":
-                    raise OutcomeUnknown(f"{reason}; the outcome is unknown") from None
-                failures.append(reason)
-        raise Unreachable._of_all(failures)
+                raise (_Slow if error.is_timeout else Unreachable)(f"{located}: {explain(error, self.tls)}") from None
+        try:
+            return await send(server, request)
+        except NoSuchPath as error:
+            raise NoSuchRoute(str(error), partial(self._explain_absence, request.path, str(error))) from None
+        except HttpFailure as error:
+            reason = f"{located}: {explain(error, self.tls)}"
+            if error.was_sent and not request.only_reads:
+                self._members.note(server, Standing.SILENT)
+                raise OutcomeUnknown(f"{reason}; the outcome is unknown") from None
+            raise Unreachable(reason) from None
+
+    async def _check(self, located: ServerAddress, seconds: float) -> None:
+        """Raise ``HttpFailure`` unless a server sends a response in time."""
+        with anyio.move_on_after(seconds):
+            await self._http.send(located, _CHECK._replace(silence_seconds=seconds))
+            return
+        raise HttpFailure("timed out", is_timeout=True)
 
     async def _send_to(self, server: ServerAddress, request: Request, read_body: ReadBody | None) -> Any:
         located, headers = await self._prepare(server)
-        async with self._http.stream(located, request._replace(headers={**request.headers, **headers})) as response:
+        exchange = self._http.stream(located, request._replace(headers={**request.headers, **headers}))
+        check = partial(self._check, located, max(self.timeout_seconds, CLIENT_CHECK_SECONDS))
+        async with AsyncExitStack() as stack:
+            response = await run_watched(partial(stack.enter_async_context, exchange), check, self.timeout_seconds)
+            self._members.note(server, Standing.ANSWERED)
             try:
                 if read_body is not None and response.status == 200:
                     return await read_body(response)

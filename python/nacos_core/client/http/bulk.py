@@ -5,7 +5,8 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
-from nacos_core.client.errors import NotFound, Unreachable
+from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.http.confirmation import Declined
 from nacos_core.client.http.responses import NoSuchPath, parse_response
 from nacos_core.client.remedies import explain
 
@@ -52,3 +53,7 @@ def _parse(status: int, body: bytes) -> Any:
         return parse_response(status, body)
     except (NotFound, NoSuchPath):
         return None
+    except ServerRefused as error:
+        if status == 503:
+            raise Declined(str(error), error.code) from None
+        raise

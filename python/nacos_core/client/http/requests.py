@@ -1,7 +1,15 @@
 """A request over HTTP, and its failure."""
 
 from collections.abc import Callable, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+_POSTED_READS: Final = (
+    "/nacos/v3/admin/cs/apply/drift",
+    "/nacos/v3/admin/cs/config/list",
+    "/nacos/v3/admin/cs/value/preview",
+    "/nacos/v3/admin/cs/value/reveal",
+    "/nacos/v3/admin/ns/instance/check",
+)
 
 
 class Request(NamedTuple):
@@ -18,6 +26,11 @@ class Request(NamedTuple):
     """Gets the sent bytes of the body, and its size."""
     silence_seconds: float | None = None
     """How long the server may be silent. None: as long as the client allows."""
+
+    @property
+    def only_reads(self) -> bool:
+        """Whether it changes nothing, so that it may be repeated."""
+        return self.method == "GET" or self.path in _POSTED_READS
 
 
 class HttpFailure(Exception):

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, refine
+from nacos_core.client.http.confirmation import Declined, Unconfirmed
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls
 from nacos_core.client.servers import ServerAddress
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, UNCONFIRMED_KIND
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import OutcomeUnknown
 
@@ -43,7 +44,21 @@ def read_response(server: ServerAddress, request: Request, response: "Response",
     try:
         return parse_response(response.status, response.body, on_receipt)
     except ServerRefused as error:
-        raise refine(error, response.headers.get(ERROR_HEADER.lower())) from None
+        kind = response.headers.get(ERROR_HEADER.lower())
+        if kind == UNCONFIRMED_KIND:
+            raise Unconfirmed(str(error), error.code) from None
+        if response.status == 503 and (request.only_reads or _is_before_handler(response.body)):
+            raise Declined(str(error), error.code, error.data) from None
+        raise refine(error, kind) from None
+
+
+def _is_before_handler(body: bytes) -> bool:
+    """Return whether the status 503 is that of a server that does not serve. A proxy may send it after a write."""
+    try:
+        page = msgspec.json.decode(body, type=dict[str, object])
+    except msgspec.MsgspecError:
+        return False
+    return page.get("status") == 503 and "path" in page
 
 
 def _check_address(server: ServerAddress, response: "Response") -> None:
@@ -67,7 +82,7 @@ def _check_page(server: ServerAddress, request: Request, response: "Response") -
         raise Unreachable(f"{server}: answers with a web page: {PATH_REMEDY}")
     if status in (502, 503, 504):
         text = f"{server}: the proxy gets no answer from the server (status {status})"
-        raise Unreachable(text) if request.method == "GET" else OutcomeUnknown(f"{text}; the outcome is unknown")
+        raise Unreachable(text) if request.only_reads else OutcomeUnknown(f"{text}; the outcome is unknown")
 
 
 def parse_response(status: int, body: bytes, on_receipt: OnReceipt | None = None) -> Any:

@@ -1,11 +1,13 @@
 """Files on their way from and to a server: archives and backups."""
 
 import os
+from contextlib import suppress
 from typing import IO, Final
 
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NoSuchRoute, NotFound, Unreachable
 from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi
+from nacos_core.client.http.confirmation import Unconfirmed, requiring_confirmation
 from nacos_core.client.http.exchange import Response
 from nacos_core.client.http.requests import Request
 from nacos_core.client.http.responses import parse_response
@@ -52,8 +54,11 @@ async def download_backup(admin: AdminApi, file: IO[bytes], progress: Progress |
         Unreachable, ServerRefused: the file is then incomplete.
     """
     request = Request("GET", _BACKUP, silence_seconds=CLIENT_TRANSFER_SECONDS)
+    save = Download(file, progress).save
     try:
-        return int(await admin.send(request, Download(file, progress).save))
+        with suppress(Unconfirmed), requiring_confirmation():
+            return int(await admin.send(request, save))
+        return int(await admin.without_confirmation().send(request, save))  # the backup says that it is not current
     except NoSuchRoute:
         raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
 

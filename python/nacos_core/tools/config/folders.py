@@ -12,7 +12,7 @@ from nacos_core.client.administration.folders import line_ends
 from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, command, flag, option
-from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED, REFUSED
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED, judge_comparison
 from nacos_core.tools.shared.questions import beside_question, should_ask
 from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import force_option, in_steps
@@ -61,7 +61,9 @@ def plan(
     _print_plan(out, found)
     out.result(found)
     differs = found.has_changes or any(each.effect in ("replaced", "blocking") for each in found.open_changes)
-    return REFUSED if found.errors else NOT_AS_PLANNED if differs and exit_code else DONE
+    if found.errors:
+        return REFUSED
+    return judge_comparison(differs=differs, has_old_data=out.has_old_data) if exit_code else DONE
 
 
 @command("apply")
@@ -134,7 +136,8 @@ async def _confirm(out: Printer, removed_count: int) -> bool:
 def _print_plan(out: Printer, found: Plan) -> None:
     _print_differences(out, found)
     for text in (*found.warnings, *found.errors):
-        out.note(text)
+        if text not in out.warnings:
+            out.note(text)
 
 
 def _print_differences(out: Printer, found: Plan) -> None:

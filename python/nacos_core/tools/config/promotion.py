@@ -13,7 +13,7 @@ from nacos_core.tools.changes.following import report_change, settle
 from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, check_choice, combine, command, flag, option
-from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED
+from nacos_core.tools.shared.exit_codes import DONE, judge_comparison
 from nacos_core.tools.shared.questions import yes_option
 from nacos_core.tools.shared.remote import NAMESPACES, in_group
 from nacos_core.tools.shared.writing import force_option, in_steps
@@ -89,7 +89,7 @@ def compare(
             _print_keys(out, each.keys)
     if not found:
         out.text("The target lacks nothing." if missing else "No differences.")
-    return NOT_AS_PLANNED if found and exit_code else DONE
+    return judge_comparison(differs=bool(found), has_old_data=out.has_old_data) if exit_code else DONE
 
 
 @command("promote")

@@ -19,12 +19,17 @@ MEANINGS: Final = {
     USAGE: "invalid arguments or options",
     UNREACHABLE: "no server answers",
     UNKNOWN: "the request was sent, but its outcome is unknown; the answer lacks the part of a member; "
-    "`naming drain` is not confirmed",
+    "`naming drain` is not confirmed; `--exit-code` has compared data that no leader has confirmed",
     NOT_AS_PLANNED: "`config plan --exit-code` has found differences; `value extract` has left passwords in contents; "
     "a change that the command waited for was taken back, aborted, rejected or withdrawn",
     NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, is a draft or is outdated",
     INTERRUPTED: "interrupted",
 }
+
+
+def judge_comparison(*, differs: bool, has_old_data: bool) -> int:
+    """Return the code for ``--exit-code``. A pipeline must not act on data that may be old."""
+    return UNKNOWN if has_old_data else NOT_AS_PLANNED if differs else DONE
 
 
 class Finished(Exception):

@@ -38,6 +38,10 @@ class Printer:
         """The command prints several results, so each JSON value takes one line."""
         self.target = Target()
         """The commands in its sentences repeat this target. Contents, tables and JSON stay as they are."""
+        self.has_old_data = False
+        """The client has warned of an answer that no leader has confirmed."""
+        self.warnings: set[str] = set()
+        """Those of the client that it has printed."""
         self._bar: Progress | None = None
         self._has_printed = False
 
@@ -175,13 +179,14 @@ class Printer:
     @contextmanager
     def noting_warnings(self) -> Iterator[None]:
         """Print the warnings of the client, and when a watch loses or finds its server."""
-        note, noted = self.note, set[str]()
+        printer, noted = self, self.warnings
 
         class Handler(logging.Handler):
             def emit(self, record: logging.LogRecord) -> None:
                 text = record.getMessage()
                 if text not in noted:
-                    note(text)
+                    printer.note(text)
+                printer.has_old_data |= hasattr(record, "is_unconfirmed")
                 if record.name != _OUTAGES:  # a write repeats the warnings of the dry run before its question
                     noted.add(text)
 

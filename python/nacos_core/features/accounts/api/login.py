@@ -78,6 +78,8 @@ def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
     unchecked = partial(_reply, Token(PLACEHOLDER_TOKEN, UNCHECKED_TTL_SECONDS, is_off, name))
 
     def refuse() -> Reply:
+        if not is_off and (why := context.standing.refusal("POST", call.request.path)):  # it may lack a new password
+            return responses.error_page(503, why, call.request.path, context.wall_clock(), responses.JSON)
         reason = "the user is disabled" if name in accounts.disabled else "unknown user or wrong password"
         context.note_login(call.request, asked.user or "", reason)
         # Some official clients give up after a failed login. They use version 1, and people do not.
