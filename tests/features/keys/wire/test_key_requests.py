@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.commands.following import RebaseRequest
 from nacos_core.features.review.state import Reviews
+from nacos_core.replication.commands import md5
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.keys import change
 from support.node_thread import NodeThread
@@ -153,6 +155,24 @@ def test_second_key_adds_to_a_request_also_to_an_outdated_one(site: Site) -> Non
     done(change(site.bob, {"x": "5"}))
     id_of(change(site.ann, {"y": "2"}, reviewId=id, **REVIEW))
     done(site.bob.approve(id, revision=3))
+    assert site.ann.content() == render(2, 2, 2)
+
+
+def test_late_rebase_does_not_overwrite_an_amended_request(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Another member has computed the content for the first revision, and its entry comes after the second."""
+
+    async def do_nothing(*_: object) -> None:
+        pass
+
+    id = id_of(change(site.ann, {"x": "2"}, **REVIEW))
+    id_of(change(site.ann, {"y": "2"}, reviewId=id, **REVIEW))
+    base, content = render(z=2), render(x=2, z=2)
+    late = RebaseRequest(id, 1, ("prod", "G", "a.yaml"), md5(base.encode()), is_due=True, content=content.encode())
+    with monkeypatch.context() as patches:
+        patches.setattr(KeyFollower, "follow_one", do_nothing)
+        done(site.bob.publish(base))
+        site.server.run(site.server.node._proposer.apply(late))
+    done(site.bob.approve(id, revision=2))
     assert site.ann.content() == render(2, 2, 2)
 
 

@@ -175,6 +175,14 @@ def test_history_names_each_change_also_after_a_removal(team: Team, own: dict[st
     assert history["reach"]["isComplete"]
 
 
+def test_history_omits_the_versions_of_a_gray_release(team: Team, own: dict[str, Any]) -> None:
+    release = {"grayName": "tagv2_a", "grayVersion": "1.0.0", "grayRuleExp": "zone=a"}
+    team.bob.do("POST", f"{CONFIG}/gray", content=CONTENT.replace("10", "99"), **release, **own)
+    history = done(read_history(team.ann, "db.pool", **own))
+    assert [(it["user"], it["after"]["value"]) for it in history["events"]] == [("ann", "10")]
+    assert history["reach"]["isComplete"]
+
+
 def test_history_states_an_unreadable_version_and_its_limit(
     team: Team, own: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
