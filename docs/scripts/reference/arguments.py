@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, get_args
 
 from nacos_core.node import opening
 from nacos_core.settings import OPTIONS, Option, Settings, Strictness, table
+from nacos_core.settings.parsers import OneOf
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
 FILE = Path(table.__file__).with_name("arguments.py")
 HEAD = '''"""Further arguments of ``open_node`` and ``open_cluster``. `make api` writes them from ``table.py``."""
@@ -60,7 +61,13 @@ def spell_type(declared: object, option: Option | None) -> str:
     kind = next(iter(get_args(declared)), declared)
     if kind in TYPES:
         return TYPES[kind]
-    if option and "|" in option.metavar:
-        words = ", ".join(f'"{each}"' for each in option.metavar.split("|"))
+    if option and (choices := list_choices(option)):
+        words = ", ".join(f'"{each}"' for each in choices)
         return f"{'Strictness | ' if kind is Strictness else ''}Literal[{words}]"
     return "str | Sequence[str]" if option and option.is_list else "str"
+
+
+def list_choices(option: Option) -> Sequence[str]:
+    if isinstance(option.parse, OneOf):
+        return option.parse.words
+    return option.metavar.split("|") if "|" in option.metavar else ()

@@ -77,9 +77,9 @@ class _Shared(TypedDict, total=False):
     """Requests per second of one user; 0: no limit."""
     request_limit_mode: Literal["enforce", "report"] | None
     """Refuse requests beyond these limits, or only log and count them."""
-    log_level: str | None
+    log_level: Literal["debug", "info", "warning", "error"] | None
     """Minimum level of log lines: debug, info, warning or error."""
-    log_format: str | None
+    log_format: Literal["text", "json"] | None
     """Text or json: one JSON object for each log record."""
     slow_request_ms: int | None
     """Log requests that take longer; 0 logs none."""

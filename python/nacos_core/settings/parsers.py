@@ -174,13 +174,17 @@ def parse_interval(value: object) -> timedelta:
     return int(found[1]) * _UNITS[found[2]]
 
 
-def one_of(words: tuple[str, ...]) -> Callable[[object], str]:
-    def parse(value: object) -> str:
-        if not isinstance(value, str) or value.lower() not in words:
-            raise ValueError(f"must be one of {', '.join(words)}")
-        return value.lower()
+class OneOf:
+    """The parser of an option with a few choices."""
 
-    return parse
+    def __init__(self, words: tuple[str, ...]) -> None:
+        self.words = words
+
+    def __call__(self, value: object) -> str:
+        """Return the choice in lower case."""
+        if not isinstance(value, str) or value.lower() not in self.words:
+            raise ValueError(f"must be one of {', '.join(self.words)}")
+        return value.lower()
 
 
 def parse_strictness(value: object) -> Strictness:

@@ -10,7 +10,7 @@ from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THR
 from nacos_core.common.strictness import Strictness
 from nacos_core.settings import parsers
 from nacos_core.settings.declaration import Group, collect
-from nacos_core.settings.parsers import Auth, address, number, one_of
+from nacos_core.settings.parsers import Auth, OneOf, address, number
 
 _SERVER: Final = Group("server")
 _SECURITY: Final = Group("security")
@@ -290,21 +290,21 @@ class Settings:
     request_limit_user: int = _REQUESTS.option(0, number(0, 10**9), "N", "requests per second of one user; 0: no limit")
     request_limit_mode: str = _REQUESTS.option(
         "enforce",
-        one_of(("enforce", "report")),
+        OneOf(("enforce", "report")),
         "enforce|report",
         "refuse requests beyond these limits, or only log and count them",
     )
 
     log_level: str = _LOGS.option(
         "info",
-        one_of(parsers.LOG_LEVELS),
+        OneOf(parsers.LOG_LEVELS),
         "LEVEL",
         "minimum level of log lines: debug, info, warning or error",
         is_common=True,
     )
     log_format: str = _LOGS.option(
         "text",
-        one_of(parsers.LOG_FORMATS),
+        OneOf(parsers.LOG_FORMATS),
         "FORMAT",
         "text or json: one JSON object for each log record",
         is_common=True,
