@@ -11,6 +11,7 @@ import pytest
 
 import nacos_core
 from nacos_core.integrations.httpx import ServiceTransport
+from nacos_core.node.arguments import naming_arguments
 from support.node_thread import NodeThread
 from support.paths import ROOT
 from support.patience import PATIENCE_S
@@ -171,6 +172,25 @@ def test_errors_name_arguments(settings, text):
     assert (text in str(caught.value), "--" in str(caught.value)) == (True, False), caught.value
 
 
+@pytest.mark.parametrize(
+    ("text", "reworded"),
+    [
+        ("give --data-key-file FILE with this key", "give data_key_file=FILE with this key"),
+        ("so --advertise host:port must say", 'so advertise="host:port" must say'),
+        ("--join 10.0.0.1:8848 is this node", 'join="10.0.0.1:8848" is this node'),
+        ("start it with --join n1:8848. To find", 'start it with join="n1:8848". To find'),
+        ("--ldap-ca-file /etc/ca.pem: no such file", 'ldap_ca_file="/etc/ca.pem": no such file'),
+        ("give --cluster or --join. Then start", "give cluster= or join=. Then start"),
+        ("see `--site`, or give it `--data /d --replace`", "see `site=`, or give it `--data /d --replace`"),
+        ("run `nacos-core serve --port 1`", "run `nacos-core serve --port 1`"),
+    ],
+)
+def test_value_of_an_option_becomes_that_of_its_argument(text, reworded):
+    with pytest.raises(nacos_core.StartError) as caught, naming_arguments():
+        raise nacos_core.StartError(text)
+    assert str(caught.value) == reworded
+
+
 def test_error_of_a_cluster_names_its_argument():
     opening = nacos_core.open_cluster(election_timeout_ms="x")
     with pytest.raises(nacos_core.SettingsError, match="election_timeout_ms = 'x'"), opening:
@@ -202,7 +222,7 @@ def test_type_checker_knows_the_readme_and_the_settings(tmp_path):
     wrong = [
         'open_node(tls_crt="a")',
         'open_node(threads="two")',
-        "open_cluster(log_format=1)",
+        'open_cluster(log_format="xml")',
         "open_cluster(port=1)",
     ]
     right = 'open_node(cluster=["a:1"], backup_every="1h", tls_cert="a.pem", cluster_secret="s")'

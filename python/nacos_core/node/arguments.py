@@ -10,12 +10,14 @@ from nacos_core.errors import SettingsError, StartError
 from nacos_core.settings import ENVIRONMENT_PREFIX, OPTIONS, Settings
 
 _OPTIONS: Final = {each.flag: each for each in OPTIONS}
+_VALUE: Final = r"[^\s`]*[/\\.:][^\s`]*\w|\d+\b|(?:on|off|console|observe|required|[A-Z]{2,})\b"
+"""A path or an address, a number, a choice, or a placeholder such as FILE."""
 _SETTING: Final = re.compile(
-    r"`nacos-core [^`]*`"
-    r"|(?<![^\s(`])(?P<flag>--[a-z-]+)(?: (?P<value>\d+(?![.:]?\w)|(?:on|off|console|observe|required)\b))?"
+    r"`nacos-core [^`]*`|`--[^`]* --[^`]*`"
+    rf"|(?<![^\s(`])(?P<flag>--[a-z-]+)(?: (?P<value>{_VALUE}))?"
     rf"|\b{ENVIRONMENT_PREFIX}(?P<variable>[A-Z_]+)"
 )
-"""A whole command matches too, so that it stays as it is."""
+"""A command, or several of its options, match too, so that they stay as they are."""
 _SWITCHES: Final = {"on": "True", "off": "False"}
 _SECOND_START: Final = (
     ". If a reloader or several workers run this program more than once, open the node only in their parent process: "
@@ -40,6 +42,6 @@ def _spell_argument(found: re.Match[str]) -> str:
     if (option := _OPTIONS.get(found["flag"])) is None:
         return found[0]
     value = found["value"] or ("" if option.metavar else "on")
-    if value.isalpha():
+    if value and not value.isdecimal() and not (value.isalpha() and value.isupper()):
         value = _SWITCHES.get(value, f'"{value}"')
     return f"{option.name}={value}"
