@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import anyio
 import anyio.to_thread
+from anyio.abc import TaskGroup
 
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
@@ -81,6 +82,19 @@ class Registration:
         return await self.app(scope, receive, send)
 
     async def _run_lifespan(self, scope: Message, receive: Receive, send: Send) -> None:
+        presence = await self._open_presence(receive, send)
+        if os.environ.get("SERVER_SOFTWARE", "").startswith("gunicorn/"):
+            _logger.warning("service %s loses this instance during SIGHUP: under gunicorn, use register", self._service)
+        async with anyio.create_task_group() as tasks:
+            lifespan = _Lifespan(presence, receive, send, tasks)
+            failure = await lifespan.run(self.app, scope)
+            tasks.cancel_scope.cancel()
+        await lifespan.leave()
+        if failure is not None:
+            raise failure  # only here, so that it is in no exception group
+
+    async def _open_presence(self, receive: Receive, send: Send) -> Presence:
+        """Connect to the cluster, or fail the start of the server."""
         try:
             presence = self._presence()
             await anyio.to_thread.run_sync(presence.open)
@@ -88,39 +102,50 @@ class Registration:
             await receive()
             await send({"type": "lifespan.startup.failed", "message": f"cannot register: {error}"})
             raise
-        if os.environ.get("SERVER_SOFTWARE", "").startswith("gunicorn/"):
-            _logger.warning("service %s loses this instance during SIGHUP: under gunicorn, use register", self._service)
-        leave = partial(anyio.to_thread.run_sync, partial(presence.leave, drain=False))
-        has_lifespan = has_left = False
+        return presence
 
-        async def receive_event() -> Message:
-            nonlocal has_lifespan, has_left
-            has_lifespan = True
-            if (message := await receive())["type"] == "lifespan.shutdown":
-                await leave()
-                has_left = True
-            return message
 
-        async def send_event(message: Message) -> None:
-            if message["type"] == "lifespan.startup.complete":
-                tasks.start_soon(_join, presence, _delay_uvicorn(presence))
-            await send(message)
+class _Lifespan:
+    """The events between server and application. The instance joins after the startup, and leaves at the shutdown."""
 
-        failure: BaseException | None = None
-        async with anyio.create_task_group() as tasks:
-            try:
-                await self.app(scope, receive_event, send_event)
-            except (Exception, SystemExit) as error:
-                failure = error if has_lifespan else None  # raised below, without an exception group
-            if not has_lifespan:  # as Django
-                for step in ("startup", "shutdown"):
-                    await receive_event()
-                    await send_event({"type": f"lifespan.{step}.complete"})
-            tasks.cancel_scope.cancel()
-        if not has_left:  # after Ctrl-C, uvicorn cancels a lifespan that still waits, and reports it as broken
-            await leave()
-        if failure is not None:
-            raise failure
+    def __init__(self, presence: Presence, receive: Receive, send: Send, tasks: TaskGroup) -> None:
+        self._presence, self._receive, self._send, self._tasks = presence, receive, send, tasks
+        self._has_received = False
+        self._has_left = False
+
+    async def run(self, app: Callable[..., Awaitable[None]], scope: Message) -> BaseException | None:
+        """Run the lifespan of the application, and return its error."""
+        try:
+            await app(scope, self._receive_event, self._send_event)
+        except (Exception, SystemExit) as error:
+            if self._has_received:
+                return error
+        if not self._has_received:
+            await self._answer_events()
+        return None
+
+    async def leave(self) -> None:
+        """Remove the instance, once. After Ctrl-C, uvicorn cancels a lifespan that still waits, and calls it broken."""
+        if not self._has_left:
+            await anyio.to_thread.run_sync(partial(self._presence.leave, drain=False))
+            self._has_left = True
+
+    async def _answer_events(self) -> None:
+        """Stand in for an application without a lifespan, such as Django."""
+        for step in ("startup", "shutdown"):
+            await self._receive_event()
+            await self._send_event({"type": f"lifespan.{step}.complete"})
+
+    async def _receive_event(self) -> Message:
+        self._has_received = True
+        if (message := await self._receive())["type"] == "lifespan.shutdown":
+            await self.leave()
+        return message
+
+    async def _send_event(self, message: Message) -> None:
+        if message["type"] == "lifespan.startup.complete":
+            self._tasks.start_soon(_join, self._presence, _delay_uvicorn(self._presence))
+        await self._send(message)
 
 
 def _delay_uvicorn(presence: Presence) -> Any:
