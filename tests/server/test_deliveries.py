@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from itertools import accumulate
+
 import pytest
 import trio
 
 from nacos_core.server.push.metrics import PushCounts
-from nacos_core.server.push.retries import CONFIG_PUSH_TRIES_MAX
+from nacos_core.server.push.reminders import PAUSES_MS, SCAN_SECONDS
+from nacos_core.server.push.retries import CONFIG_PUSH_TRIES_MAX, CONFIGS
 from support.hub_clients import Client, World, open_world
 from support.wire import phrases
 
@@ -21,6 +24,17 @@ def listener(world: World) -> Client:
     client = world.connect()
     assert client.call("ConfigBatchListenRequest", phrases.listen(("a", "")))["success"]
     return client
+
+
+def list_reminders(acknowledged_at: float) -> list[float]:
+    """Return when a listener is notified again of a change at 0 s, if it only acknowledges the change itself.
+
+    The pauses count from the first scan. A reminder is left out while a push is open, and is repeated like any push.
+    """
+    due = (SCAN_SECONDS + each / 1000 for each in accumulate(PAUSES_MS))
+    waits = (CONFIGS.timeout_ms / 1000 + CONFIGS.pause_seconds(tries) for tries in range(1, CONFIG_PUSH_TRIES_MAX))
+    times = accumulate(waits, initial=next(each for each in due if each > acknowledged_at))
+    return [each for each in times if each <= trio.current_time()]
 
 
 async def test_new_subscriber_gets_one_push(autojump_clock) -> None:
@@ -194,8 +208,7 @@ async def test_config_change_does_not_wait_for_an_acknowledgement(autojump_clock
         world.publish(b"2")
         client.acknowledge()
         await trio.sleep(100)
-        reminders = [0.75, 5.75, 12.75, 21.75, 32.75, 45.75, 60.75, 77.75, 96.75]  # it never reports its version
-        assert client.times == [0.0, 0.0, *reminders]
+        assert client.times == [0.0, 0.0, *list_reminders(acknowledged_at=0)]
 
 
 async def test_held_listener_hears_of_changes_when_its_hold_ends(autojump_clock) -> None:
@@ -258,8 +271,7 @@ async def test_refused_push_is_repeated_after_the_pause_and_counted(autojump_clo
         assert (world.pushes.config_metrics.lately.count, metrics.ever.count) == (0, 2)
         assert world.pushes.service_metrics.ever.count == 0
         await trio.sleep(100)
-        reminders = [3.75, 8.75, 15.75, 24.75, 35.75, 48.75, 63.75, 80.75, 99.75]  # it never reports its version
-        assert client.times == [0.0, 2.5, *reminders]
+        assert client.times == [0.0, 2.5, *list_reminders(acknowledged_at=3.25)]
 
 
 async def test_late_acknowledgement_releases_the_newest_list(autojump_clock) -> None:
