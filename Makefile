@@ -47,7 +47,7 @@ clean:
 help:
 	@sed -n 's/^## /make /p' Makefile
 
-## help-all: also list those for further tests, other systems, benchmarks and releases
+## help-all: also list those for further tests, other systems, releases and benchmarks (`make results` runs them)
 help-all: help
 	@for file in $(PARTS); do echo; sed -n '1s/^# //p; s/^## /  make /p' $$file; done
 
