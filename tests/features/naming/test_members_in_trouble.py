@@ -54,7 +54,8 @@ async def test_member_that_is_long_down_blocks_no_drain_and_no_rollout(fleet):
         in (await fleet.ask("POST", "ns/instance/drain", **ADDRESS, timeoutSeconds=1))["data"]["detail"]
     )
     await trio.sleep(18)
-    assert "is down" in (await fleet.do("POST", "ns/instance/drain", **ADDRESS))["warnings"][0]
+    warnings = (await fleet.do("POST", "ns/instance/drain", **ADDRESS))["warnings"]
+    assert ("is down" in warnings[0], "`sync`" in warnings[1]) == (True, True)
     await fleet.start("new", steps=50)
     assert (await fleet.until())["reason"] == "all steps have passed"
 

@@ -3,7 +3,9 @@
 import pytest
 
 import nacos_core
+from nacos_core.features.naming.file_reports import KEPT_SECONDS
 from support.agents import Agents, open_agents
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S, wait_until
 
 SYNC = ("sync", "out", "--template", "t.j2", "--settle", "0", "--check", "test ! -e stuck", "--reload", "cp out loaded")
@@ -75,6 +77,21 @@ def test_a_file_counts_for_a_minute_after_its_process(agents, client):
     wait_until(lambda: find_waiting_file(client).state == "disconnected")
     agents.server.advance(seconds=61)
     assert "its `sync` has ended" in " ".join(drain(client).warnings)
+
+
+def test_a_restarted_node_warns_that_it_knows_no_stopped_sync(tmp_path):
+    def drain_anew():
+        with nacos_core.connect(node.address, request_timeout_seconds=PATIENCE_S) as client:
+            client.naming.register("a", "10.0.0.1", 80)
+            return ["`sync` has stopped" in each and node.address in each for each in drain(client).warnings]
+
+    with NodeThread(tmp_path, has_real_time=True) as node:
+        assert drain_anew() == [], "a new node has lost no reports"
+        node.stop()
+        node.start()
+        assert drain_anew() == [True]
+        node.advance(seconds=KEPT_SECONDS)
+        assert drain_anew() == []
 
 
 @pytest.mark.thorough

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
+import trio
+
 from nacos_core import _core
 from nacos_core.features.naming import commands, conditions, instance_log, wide_input
 from nacos_core.features.naming import nearest as nearest_rules
@@ -31,6 +33,7 @@ from nacos_core.features.naming.api import (
     subscribers,
     targets,
 )
+from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.conditions import stores_conditions, watch_conditions
 from nacos_core.features.naming.tasks.drain_member import DRAIN
@@ -85,6 +88,8 @@ def _open(host: Host) -> None:
 async def _start(host: Host) -> None:
     context = host.context
     _set_admission(context)  # a new member knows its cluster only now
+    if context.cluster.incarnation > 1:
+        context.own(FileReports).lost_at = trio.current_time()
     context.standing.sources.append(context.own(ListSizes).list_troubles)
     beats = partial(
         run_heartbeats,

@@ -1,6 +1,7 @@
 """Reports of ``nacos-core sync`` on its files (docs/reference/sync-and-run.md). Each member keeps its own in memory."""
 
 from collections.abc import Callable
+from math import inf
 from typing import Final
 
 import msgspec
@@ -52,9 +53,15 @@ class FileReports:
     """A report outlasts its connection, because the program keeps its file while ``sync`` restarts."""
 
     def __init__(self) -> None:
+        self.lost_at = -inf
+        """When this member has lost its earlier reports by a restart."""
         self.by_file: dict[tuple[str, str], FileReport] = {}
         """By address and name."""
         self._bytes_count = 0
+
+    def may_lack_some(self, now: float) -> bool:
+        """Return whether this member would still have reports from before its restart."""
+        return now < self.lost_at + KEPT_SECONDS
 
     def add(self, report: FileReport) -> FileReport | None:
         """Store a report, and return the one that it replaces."""

@@ -38,6 +38,10 @@ _POLLS: Final = (
 _CLOCKS: Final = (
     "the clocks of the members differ by {:.1f} s, so a client that changes its member may ignore new lists"
 )
+_UNKNOWN_FILES: Final = (
+    "if a `sync` has stopped, its file may still have the address: this drain cannot know, because the server at {} is "
+    "down or has restarted within ten minutes"
+)
 _PROTECTED: Final = "the service has reached its protection threshold, so clients also get its unhealthy instances"
 
 
@@ -171,6 +175,8 @@ class Drain:
     def _list_warnings(self) -> list[str]:
         answers = self._answers.values()
         warnings = [f"member {each} is down: its clients are taken to have moved" for each in self._vacated]
+        if unaware := [*self._vacated, *(member for member, each in self._answers.items() if each.may_lack_files)]:
+            warnings.append(_UNKNOWN_FILES.format(", ".join(sorted(unaware))))
         lead_ms = max((each.lead_ms for each in answers), default=0)
         if lead_ms:
             warnings.append(_CLOCKS.format(lead_ms / 1000))

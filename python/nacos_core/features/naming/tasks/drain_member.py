@@ -11,6 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.domain.naming.model import Instance
+from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.drain_files import FollowedFile, list_files
 from nacos_core.results.naming import WaitingSubscriber
@@ -64,6 +65,7 @@ class Answer(msgspec.Struct):
     lead_ms: int = 0
     """How far the clock of another member is ahead. Only members before 0.7.0, whose lists have their time, set it."""
     files: list[FollowedFile] = []
+    may_lack_files: bool = False
 
 
 DRAIN: Final = json_topic("drain", Question, Answer, is_own_early=True)
@@ -206,6 +208,7 @@ class Drains:
         elif survey := self._surveys.get(asked.drain) or self._begin(asked, clusters):
             survey.fill(answer, asked.round)
             answer.files = list_files(context, *place)
+            answer.may_lack_files = context.own(FileReports).may_lack_some(trio.current_time())
         else:
             answer.obstacle = "follows too many drains"
         context.background.process_events()
