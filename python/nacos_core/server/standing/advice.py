@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
+from nacos_core.consensus.raft.pending_writes import Observed
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.system.troubles import Trouble
 
@@ -33,7 +34,7 @@ class AdvisingConsensus:
 
     def propose(self, entry: bytes, complete: "Complete") -> None:
         """See ``Consensus``."""
-        self._raft.propose(entry, complete if self._replica.leader_id else self._advise(complete))
+        self._raft.propose(entry, complete if self._replica.leader_id else self._advise_write(complete))
 
     def propose_all(self, entries: Sequence[bytes], completes: Sequence["Complete"]) -> None:
         """See ``Consensus``."""
@@ -46,6 +47,10 @@ class AdvisingConsensus:
     def flush(self) -> None:
         """See ``Consensus``."""
         self._raft.flush()
+
+    def _advise_write(self, complete: "Complete") -> "Complete":
+        advised = self._advise(complete)
+        return Observed(advised, complete.on_applied) if type(complete) is Observed else advised
 
     def _advise(self, complete: Callable[[T | NacosCoreError], None]) -> Callable[[T | NacosCoreError], None]:
         def complete_with_advice(result: T | NacosCoreError) -> None:
