@@ -122,6 +122,12 @@ class DiskFull(NotReady):
     """The disk is full. Nothing was written. The node accepts writes again when there is free space."""
 
 
+class MemberWasPaused(NotReady):
+    """The write may have waited through a long pause of the member. Nothing was written. Try again."""
+
+    wire_kind = "paused"
+
+
 class ApplyFailed(NacosCoreError):
     """An entry of the log could not be applied. The state no longer matches the log, so the node must stop."""
 

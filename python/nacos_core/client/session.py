@@ -22,7 +22,7 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
-from nacos_core.errors import OutcomeUnknown
+from nacos_core.errors import MemberWasPaused, OutcomeUnknown
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.remote import Remote
@@ -51,6 +51,8 @@ _OK: Final = 200
 OUTCOME_UNKNOWN: Final = "outcome unknown"
 """Servers before 0.6.0 name no kinds of errors. Only this text tells that a write was not confirmed in time."""
 _ASKS_FOR_KINDS: Final = {ERROR_HEADER: "kind"}
+_AFTER_PAUSE: Final = {"kind": MemberWasPaused.wire_kind}
+"""The data of a refusal by a member that cannot know whether the sender still waits."""
 _SETUP_TRIES: Final = 20
 _SETUP_PAUSE_SECONDS: Final = 0.05
 _PREVIOUS_COUNT_MAX: Final = 8
@@ -303,7 +305,7 @@ class Session:
                 except _TokenRefused:
                     was_sent = False
                 except ServerRefused as error:
-                    if error.code != _UNKNOWN_TO_REGISTRY:
+                    if error.code != _UNKNOWN_TO_REGISTRY and error.data != _AFTER_PAUSE:
                         raise
                     was_sent = False
                     await anyio.sleep(_SETUP_PAUSE_SECONDS)

@@ -8,6 +8,7 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
     from nacos_core.server.feature import Feature, Host
     from nacos_core.server.push.long_poll import WaitingRequest
+    from nacos_core.server.writes import Step
 
 Argument = TypeVar("Argument")
 Part = TypeVar("Part")
@@ -21,15 +22,15 @@ def create_one(declared: Iterable[Callable[[Argument], Part] | None], argument: 
     return factories[0](argument) if factories else None
 
 
-def open_features(host: "Host", traffic: "Traffic | None") -> None:
-    """Let the features create their objects, and put their steps on the way to the log."""
+def open_features(host: "Host", traffic: "Traffic | None", own_steps: "Sequence[Step]") -> None:
+    """Let the features create their objects, and put their steps and those of the node on the way to the log."""
     for feature in host.features:
         if feature.open is not None:
             feature.open(host)
     steps = [step for each in host.features if each.steps is not None for step in each.steps(host)]
     if traffic is not None:
         steps += traffic.attach(host.context, host.handlers, host.tasks("traffic"), host.process_events)
-    host.context.writes.open(steps)
+    host.context.writes.open([*own_steps, *steps])
 
 
 class Hooks:

@@ -43,6 +43,7 @@ from nacos_core.server.routes import Routes
 from nacos_core.server.samples import Samples
 from nacos_core.server.standing.advice import AdvisingConsensus
 from nacos_core.server.standing.driver import MemberHealth
+from nacos_core.server.standing.pauses import Pauses
 from nacos_core.server.writes import Writes
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
@@ -191,6 +192,8 @@ class NodeParts:
         )
 
     def _make_standing(self) -> None:
+        steady_seconds, skipped_seconds = self._runtime.find_steady_seconds(), self._runtime.skipped_seconds
+        self._pauses = Pauses(lambda: steady_seconds() - skipped_seconds())
         self._standing: MemberHealth = MemberHealth(
             hub=self._hub,
             replica=self._raft.replica,
@@ -201,6 +204,7 @@ class NodeParts:
             process_events=self._process_events,
             on_redirect=self._hooks.on_redirect,
             find_staying=self._hooks.find_staying,
+            on_tick=self._pauses.tick,
             lag_seconds_max=self.settings.standby_lag_seconds,
         )
         self._standing.sources.append(self._raft.troubles)
@@ -230,10 +234,11 @@ class NodeParts:
             stalls=self._stalls,
             supervisor=self._supervisor,
             tracer=tracer,
+            pauses=None if self._cluster is None else self._pauses,
         )
         self._dispatch = dispatcher.dispatch
         self._host = Host(**msgspec.structs.asdict(basis), context=self._context, handlers=dispatcher.handlers)
-        open_features(self._host, runtime.traffic)
+        open_features(self._host, runtime.traffic, () if self._cluster is None else self._pauses.steps())
         self._streams = Streams(
             hub=self._hub,
             wall_clock=self._wall_clock,

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from nacos_core._core import ConnectionReady, Event, PushAcknowledged
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
+    from nacos_core.server.standing.pauses import Pauses
     from nacos_core.system.stalls import Stalls
     from nacos_core.system.supervision import Supervisor
 
@@ -30,6 +31,7 @@ class Dispatcher:
 
     Args:
         forwarding: None for a node that stands alone and forwards no requests to other members.
+        pauses: None for such a node, too. Nobody can write elsewhere while it is paused.
     """
 
     def __init__(
@@ -41,6 +43,7 @@ class Dispatcher:
         stalls: "Stalls",
         supervisor: "Supervisor",
         tracer: Tracer | None,
+        pauses: "Pauses | None" = None,
     ) -> None:
         self._context = context
         self._stalls = stalls
@@ -59,9 +62,11 @@ class Dispatcher:
             _core.PushAcknowledged: self._acknowledge,
         }
         """Handlers by the type of the event."""
-        if tracer is not None:
-            for kind in (_core.HttpRequest, _core.GrpcRequest):
+        for kind in (_core.HttpRequest, _core.GrpcRequest):
+            if tracer is not None:
                 self.handlers[kind] = tracer.trace_handler(self.handlers[kind])
+            if pauses is not None:
+                self.handlers[kind] = pauses.watch(self.handlers[kind])
         if forwarding is not None:
             self.handlers[_core.ForwardRequired] = forwarding.forward_to_owner
 

@@ -43,8 +43,10 @@ Origin: TypeAlias = Literal[
 ]
 
 STAGES: Final[Mapping[str, Sequence[Origin]]] = {
+    # Refuses a write that has waited through a long pause of this member, before review can store it.
+    "age": ("request",),
     # Refuses references to secrets without the right to them, masks that would replace stored secrets, and texts that
-    # their places in templates cannot carry. It comes first, because review may keep the write.
+    # their places in templates cannot carry. It comes early, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
     # Checks the syntax of an apply that has a plan, and turns it into the start of its rollout.
     "steps": ("request",),
@@ -63,6 +65,8 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     "orphans": ("request", "embedded", "node"),
     # Refuses data for which the memory has no room. It keeps the order of the writes.
     "memory": ("request", "client", "embedded", "node", "consequence", "forwarded"),
+    # As "age", after all steps that may hold a write. The program that embeds the node was paused together with it.
+    "age-again": ("request", "client", "forwarded"),
     # Encodes the command so that all members can apply it, or refuses it.
     "version": ("request", "client", "embedded", "node", "consequence"),
     # After the write: names its change and finds its warnings, if the sender asks for them (``receipts.py``).

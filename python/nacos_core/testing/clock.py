@@ -54,7 +54,7 @@ class MovableClock(trio.abc.Clock):
         """Return the runtime with this clock. If it is stopped, neither changes nor long responses wait for it."""
         if self.is_stopped:
             runtime = msgspec.structs.replace(runtime, merges_changes=False, pause=pause)
-        return msgspec.structs.replace(runtime, wall_clock=self.wall_ms)
+        return msgspec.structs.replace(runtime, wall_clock=self.wall_ms, skipped_seconds=lambda: self._skipped_seconds)
 
     def start_clock(self) -> None:
         """Implement ``trio.abc.Clock``."""

@@ -82,6 +82,17 @@ def test_write_without_response_is_sent_again() -> None:
     assert [sequence for sequence, _ in writes.take_unsent(1.0)] == [1]
 
 
+def test_expired_write_is_not_sent_to_a_new_leader() -> None:
+    """After a pause of the process, the news of that leader may come before the timer."""
+    writes, outcomes = a_write()
+    list(writes.take_unsent(0.0))
+    writes.send_all_again()
+    assert writes.take_unsent(WRITE_WAIT_SECONDS) == []
+    assert writes.deadline <= WRITE_WAIT_SECONDS
+    writes.expire(WRITE_WAIT_SECONDS)
+    assert isinstance(outcomes[0], OutcomeUnknown)
+
+
 def test_write_is_completed_once() -> None:
     writes, outcomes = a_write()
     writes.applied(1, "done")

@@ -33,13 +33,13 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WAYS = {
-    "request": "secrets steps review traces faults protections validation orphans memory version receipt audit "
-    "timing log",
-    "client": "secrets traces faults protections validation memory version timing log",
+    "request": "age secrets steps review traces faults protections validation orphans memory age-again version "
+    "receipt audit timing log",
+    "client": "secrets traces faults protections validation memory age-again version timing log",
     "embedded": "secrets protections validation orphans memory version log",
     "node": "orphans memory version log",
     "consequence": "review memory version log",
-    "forwarded": "memory",
+    "forwarded": "memory age-again",
 }
 
 

@@ -21,7 +21,15 @@ from nacos_core.consensus.raft.replay_watch import ReplayWatch
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
-from nacos_core.errors import ApplyFailed, CommandRefused, MembershipRefused, MemoryFull, NacosCoreError, NotReady
+from nacos_core.errors import (
+    ApplyFailed,
+    CommandRefused,
+    MembershipRefused,
+    MemberWasPaused,
+    MemoryFull,
+    NacosCoreError,
+    NotReady,
+)
 from nacos_core.replication.commands import Outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
@@ -311,6 +319,8 @@ class RaftDriver:
             return
         if refusal is None:
             self.replica.receive(sender_id, message, self._now())
+        elif isinstance(refusal, MemberWasPaused):  # its origin sends it again, unless that has given up
+            self._send([(sender_id, ForwardRefused(message.incarnation, message.sequence, False))])
         else:
             shortage = str(refusal) if isinstance(refusal, MemoryFull) else ""
             self._send([(sender_id, ForwardRefused(message.incarnation, message.sequence, True, shortage=shortage))])

@@ -179,7 +179,7 @@ class Forward(_Message, frozen=True, tag="forward"):
 
 
 class ForwardRefused(_Message, frozen=True, tag="unforwarded"):
-    """The response to ``Forward`` if the write was not appended: the receiver does not lead, or is overloaded."""
+    """The response to a ``Forward`` that was not appended: the receiver does not lead, was paused, or is overloaded."""
 
     incarnation: Number
     sequence: Number

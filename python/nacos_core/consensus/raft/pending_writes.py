@@ -126,7 +126,10 @@ class PendingWrites:
         return next(iter(self.open), self._next_sequence)
 
     def take_unsent(self, now: float, *, may_be_lost: bool = True) -> list[tuple[int, msgspec.Raw]]:
-        """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``."""
+        """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``.
+
+        Expired writes are left out: after a pause of the process, a new leader may be known before ``expire`` runs.
+        """
         # The leader needs a moment to report that a large write is arriving (see ``extend``).
         pause_seconds = WRITE_RETRY_SECONDS * (3 if self._waiting_bytes > LARGE_BYTES else 1)
         retry_at = now + pause_seconds if may_be_lost else inf
@@ -134,7 +137,7 @@ class PendingWrites:
         taken = []
         for sequence in unsent:
             write = self.open.get(sequence)
-            if write is not None:
+            if write is not None and (now < write.expires_at or now < self._extended(write.expires_at)):
                 write.sent_count += 1
                 write.retry_at = retry_at
                 taken.append((sequence, write.command))

@@ -18,6 +18,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
 from nacos_core.server.standing.moves import Client, Moves, late_registration_seconds
+from nacos_core.server.standing.pauses import TICK_SECONDS
 from nacos_core.server.standing.restarts import (
     SETTLE_SECONDS_MAX,
     Restarts,
@@ -49,7 +50,6 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
-_STEP_SECONDS: Final = 0.5
 _REPORT_SECONDS: Final = 1.0
 """Interval between requests for the reports of the other members, and their timeout."""
 _REPORT_AGE_SECONDS_MAX: Final = 3.0
@@ -88,6 +88,7 @@ class MemberHealth:
         cluster: None for a single node.
         on_redirect: gets each connection whose client is sent away.
         find_staying: returns connections that would lose something by a move. They stay as long as this node serves.
+        on_tick: called at the end of the start, and then every ``TICK_SECONDS`` in a cluster.
         lag_seconds_max: a longer lag of the standby site is a trouble.
     """
 
@@ -103,6 +104,7 @@ class MemberHealth:
         process_events: Callable[[], None],
         on_redirect: Callable[[int], None],
         find_staying: Callable[[], set[int]],
+        on_tick: Callable[[], None],
         lag_seconds_max: float = inf,
     ) -> None:
         self._lag_seconds_max = lag_seconds_max
@@ -119,6 +121,7 @@ class MemberHealth:
         """Each returns the current troubles of one part of the node."""
         self._on_redirect = on_redirect
         self._find_staying = find_staying
+        self._on_tick = on_tick
         self.is_serving = False
         """Whether the node answers the requests of clients."""
         self.is_current = False
@@ -238,6 +241,7 @@ class MemberHealth:
     def open(self) -> None:
         """End the start: serve clients, unless a trouble forbids it."""
         self._has_started = True
+        self._on_tick()
         self.refresh()
 
     def announce_stop(self) -> None:
@@ -296,10 +300,11 @@ class MemberHealth:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._collect_reports)
             while True:
-                await trio.sleep(_STEP_SECONDS)
+                await trio.sleep(TICK_SECONDS)
                 facts = self._gather_facts()
                 self._restarts.update(facts, trio.current_time())
                 if self._has_started and not self._is_stopping:
+                    self._on_tick()
                     self._check_settled(facts)
                     was_serving = self.is_serving
                     if self._send_clients_away(self._judge(facts)) or self.is_serving != was_serving:
