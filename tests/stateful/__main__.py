@@ -15,6 +15,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, default=100_000)
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
+    parser.add_argument("--members", type=int, choices=(1, 3), default=1, help="three have pauses and cuts")
     given = parser.parse_args()
 
     use_quick_hashes()
@@ -24,7 +25,7 @@ def main():
     while counts["steps"] < given.steps:
         seed = next(seeds)
         print(f"seed {seed}, after {counts['steps']:,} steps", flush=True)
-        play(seed, counts)
+        play(seed, counts, members_count=given.members)
     for name, number in sorted(counts.items()):
         print(f"{number:9,}  {name}")
     print(f"{counts['steps']:,} steps broke no promise, in {time.process_time():.0f} s of processor time")

@@ -1,4 +1,4 @@
-"""Turns a seed into one sequence of steps on a new node."""
+"""Turns a seed into one sequence of steps on a new node or cluster."""
 
 from random import Random
 from unittest.mock import patch
@@ -8,11 +8,14 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import get_state_machine_test
 from hypothesis.strategies._internal.featureflags import FeatureFlags
 
+from stateful.cluster_steps import ClusterSteps
+from stateful.site import Site
 from stateful.steps import Steps
 
 STEPS_COUNT = 150
 _CHOICES_BYTES = 16_384
 _COMMON = "set undo let_go_on skip_hours restart read read_difference"
+_FAULTS = "disturb disturb_next_write call_other_member"
 _TOPICS = (
     "edit promote extract set_again set_value cancel renew",
     "set_value remove_value share_value unset undo_in_reverse_order",
@@ -27,10 +30,10 @@ _TOPICS = (
 def _choose_steps(chance):
     """Return the names of the steps of one topic, of two, or of all."""
     topics = chance.sample(_TOPICS, chance.choice([1, 1, 2, len(_TOPICS)]))
-    return " ".join([_COMMON, *topics]).split()
+    return " ".join([_COMMON, _FAULTS, *topics]).split()
 
 
-def play(seed, counts):
+def play(seed, counts, *, members_count=1):
     """Add what happens to `counts`. If a promise is broken, raise an error that lists the steps.
 
     Hypothesis takes its choices from random bytes. Its own generator spends most of a short run on trivial or repeated
@@ -45,7 +48,11 @@ def play(seed, counts):
         report_multiple_bugs=False,
         suppress_health_check=list(HealthCheck),
     )
-    test = get_state_machine_test(lambda: Steps(counts), settings=options, _min_steps=STEPS_COUNT)
+
+    def build():
+        return Steps(counts, Site()) if members_count == 1 else ClusterSteps(counts, seed)
+
+    test = get_state_machine_test(build, settings=options, _min_steps=STEPS_COUNT)
     chance = Random(seed)
     names = _choose_steps(chance)
     with patch.object(FeatureFlags, "is_enabled", lambda flags, name: name in names):

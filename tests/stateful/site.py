@@ -1,17 +1,21 @@
-"""The server under test: one node with a stopped clock, two namespaces, and the clients of two users."""
+"""The server under test: a node or a cluster with a stopped clock, two namespaces, and the clients of two users."""
 
 import json
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager, nullcontext
 from datetime import UTC, datetime
 from itertools import product
+from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
-import trio
-
 import nacos_core
 from nacos_core.client.administration.terms import Change
+from nacos_core.client.errors import refine
+from nacos_core.client.http import members
+from nacos_core.client.http.fallback import Fallback
+from nacos_core.client.session import Session
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.accounts import tokens
 from nacos_core.features.config.tasks.validation import SchemaProcess, ValidationResult
@@ -19,6 +23,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.node.runtime import Runtime
 from nacos_core.testing.clock import wait_until_idle
 from nacos_core.testing.memory import MemoryStorage
+from stateful.members import NUMBERS, Members, run_at_once
 from stateful.model import ADMIN, NAMES, NAMESPACES, RESTRICTED, Item, is_template, parse
 from stateful.transport import Transport
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
@@ -38,29 +43,29 @@ def _issue_lasting(*arguments, issue=tokens.Tokens.issue, **options):
     return issue(*arguments, **options | {"seconds": _SESSION_SECONDS})
 
 
+async def _connect_by_need(session, run=Session.run):
+    """Keep a session from logging in beside the steps. Its wait for a member would skip time."""
+    await session._has_requests.wait()
+    await run(session)
+
+
 async def _accept_syntax(process, subject):
     """Save the start of a process, whose verdict would only be a warning."""
     return ValidationResult.FITS, ""
 
 
-async def _run_at_once(work, *arguments, **options):
-    """Stand in for a worker thread, which could end at any later step."""
-    await trio.lowlevel.checkpoint()
-    return work(*arguments)
-
-
 class Site(ExitStack):
+    troubles_count = 0
+    """Of the requests that a fault may have disturbed."""
+    may_fail = False
+
     def start(self, history_count):
         self.folder = Path(self.enter_context(TemporaryDirectory()))
-        options = "--config-history-count", str(history_count)
         # Clients renew their sessions by real time, so a session must outlast the skipped weeks.
         self.enter_context(patch.object(tokens, "_LIFE_MS_MAX", _SESSION_SECONDS * 1000))
         self.enter_context(patch.object(tokens.Tokens, "issue", _issue_lasting))
         self.enter_context(patch.object(SchemaProcess, "check", _accept_syntax))
-        self._storage = MemoryStorage()
-        runtime = Runtime(storage=self._storage, run_in_thread=_run_at_once)
-        self.server = NodeThread(self.folder, *options, admin_password=ADMINISTRATOR_PASSWORD, runtime=runtime)
-        self.enter_context(self.server)
+        self.server = self.enter_context(self._build_server(history_count))
         self.transport, self._clients = Transport(self.server), {}
         self.enter_context(self.transport.install())
         self._peeked_index = 0
@@ -74,20 +79,48 @@ class Site(ExitStack):
         for namespace in NAMESPACES:
             admin.namespaces.create(namespace)
 
+    def _build_server(self, history_count):
+        options = "--config-history-count", str(history_count)
+        self._storage = MemoryStorage()
+        runtime = Runtime(storage=self._storage, run_in_thread=run_at_once)
+        return NodeThread(self.folder, *options, admin_password=ADMINISTRATOR_PASSWORD, runtime=runtime)
+
     @property
     def now(self):
         return datetime.fromtimestamp(self.server.clock.wall_ms() / 1000, UTC)
 
     def client(self, user=ADMIN, namespace="dev"):
-        if (user, namespace) not in self._clients:
-            self._clients[user, namespace] = nacos_core.connect(
-                self.server.address,
+        """Return a client of the leader."""
+        return self._connect(self.server.address, user, namespace)
+
+    def operator(self, user, namespace):
+        """Return the client for a write."""
+        return self.client(user, namespace)
+
+    @property
+    def called_port(self):
+        """That of the member which gets the writes."""
+        return self.server.port
+
+    def calling_leader(self):
+        return nullcontext()
+
+    def writing(self):
+        return nullcontext()
+
+    def settle(self, *, is_in_doubt=False):
+        """Wait until the outcome of all writes is certain."""
+
+    def _connect(self, address, user, namespace):
+        if (address, user, namespace) not in self._clients:
+            self._clients[address, user, namespace] = nacos_core.connect(
+                address,
                 namespace=namespace,
                 username=user,
                 password=ADMINISTRATOR_PASSWORD,
                 request_timeout_seconds=PATIENCE_S,
             )
-        return self._clients[user, namespace]
+        return self._clients[address, user, namespace]
 
     def _close_clients(self):
         while self._clients:
@@ -100,11 +133,14 @@ class Site(ExitStack):
     def restart(self, *, from_snapshot):
         self._close_clients()
         if from_snapshot:
-            admin = User(self.server.port, log_in(self.server.port, ADMIN, ADMINISTRATOR_PASSWORD))
-            admin.do("POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot")
+            self._take_snapshot(self.server.port)
         self.server.run(self._save_log())
         self.server.stop()
         self.server.start()
+
+    def _take_snapshot(self, port):
+        admin = User(port, log_in(port, ADMIN, ADMINISTRATOR_PASSWORD))
+        admin.do("POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot")
 
     async def _save_log(self):
         await wait_until_idle()
@@ -118,27 +154,40 @@ class Site(ExitStack):
     def clone(self, user, sources, namespace, *, message, review=False, at=None, override=None):
         """Clone over HTTP, and answer as the client would. It has no method for this."""
         port = self.server.port
-        headers = {"accessToken": log_in(port, user, ADMINISTRATOR_PASSWORD), "Content-Type": "application/json"}
+        headers = self._build_headers(user)
         places = [{"namespaceId": each.namespace, "groupName": GROUP, "dataId": each.name} for each in sources]
         ids = [call_http(port, "GET", _CONFIG_PATH, each, headers=headers).json["data"]["id"] for each in places]
         query = _build_terms(message, review, at, override) | {"namespaceId": namespace, "policy": "OVERWRITE"}
         body = json.dumps([{"configId": id} for id in ids]).encode()
-        answer = call_http(port, "POST", f"{_CONFIG_PATH}/clone", query, body, headers)
-        if answer.status >= 400:
-            raise nacos_core.ServerRefused(answer.text, answer.status)
-        own = [each for each in self.client().changes.list(since=self.now) if each.message.endswith(message)]
+        since = self.now
+        self._post("clone", query, body, headers)
+        self.settle()
+        own = [each for each in self.client().changes.list(since=since) if each.message.endswith(message)]
         return Change(own[0].change_id, own[0].state) if own else Change("", "unchanged")
 
     def set_key(self, user, item, key, value, *, message, review=False, at=None, override=None, steps=None):
         """Change a key over HTTP, so that the server alone computes the content."""
         query = _build_terms(message, review, at, override) | {"groupName": GROUP, "dataId": item.name}
         plan = {"plan": {"steps": "100", "pauseSeconds": 1}} if steps else {}
-        sender = User(self.server.port, log_in(self.server.port, user, ADMINISTRATOR_PASSWORD))
         body = json.dumps({"edits": [{"key": key, "value": value}]} | plan).encode()
-        answer = sender.ask("POST", f"{_CONFIG_PATH}/key", body, namespaceId=item.namespace, **query)
+        answer = self._post("key", query | {"namespaceId": item.namespace}, body, self._build_headers(user))
+        return Change(answer["changeId"], answer["state"])
+
+    def _build_headers(self, user):
+        token = log_in(self.server.port, user, ADMINISTRATOR_PASSWORD)
+        return {"accessToken": token, "Content-Type": "application/json"}
+
+    def _post(self, action, query, body, headers):
+        """Return the data of the answer, or raise the error that the client would."""
+        try:
+            answer = call_http(self.called_port, "POST", f"{_CONFIG_PATH}/{action}", query, body, headers)
+        except TimeoutError:
+            raise nacos_core.OutcomeUnknown("timed out") from None
+        if answer.status == 504:
+            raise nacos_core.OutcomeUnknown(answer.text)
         if answer.status >= 400:
-            raise nacos_core.ServerRefused(answer.text, answer.status)
-        return Change(answer.json["data"]["changeId"], answer.json["data"]["state"])
+            raise refine(nacos_core.ServerRefused(answer.text, answer.status), answer.headers.get(ERROR_HEADER))
+        return answer.json["data"]
 
     def read_items(self):
         """Return all items as the client shows them."""
@@ -178,6 +227,59 @@ class Site(ExitStack):
             keys = {"text": each.current.text, "is_secret": each.is_secret, "shared_with": each.current.shared_with}
             items[Item("value", each.namespace, each.name)] = keys
         return items
+
+
+class ClusterSite(Site):
+    """The operators' clients know all members, and try `called_number` first. The model asks only the leader."""
+
+    def __init__(self, seed):
+        super().__init__()
+        self.called_number, self._seed = 0, seed
+
+    def _build_server(self, history_count):
+        # Clients count these in real time. Now they never avoid a member, and check one only after its silence.
+        self.enter_context(patch.multiple(members, CLIENT_AVOID_SECONDS=0, _FRESH_SECONDS=inf))
+        self.enter_context(patch.object(Fallback, "_uses_http", new=True))  # gRPC would choose a member by itself
+        self.enter_context(patch.object(Session, "run", _connect_by_need))
+        return Members(self._seed, history_count)
+
+    @property
+    def troubles_count(self):
+        return self.server.troubles_count
+
+    @property
+    def may_fail(self):
+        return bool(self.server.fault or self.server.strike)
+
+    @property
+    def called_port(self):
+        return self.server.find_port(self.called_number)
+
+    def operator(self, user, namespace):
+        numbers = NUMBERS[self.called_number :] + NUMBERS[: self.called_number]
+        return self._connect(",".join(self.server.addresses[it] for it in numbers), user, namespace)
+
+    @contextmanager
+    def calling_leader(self):
+        called, self.called_number = self.called_number, self.server.leader_number
+        try:
+            yield
+        finally:
+            self.called_number = called
+
+    def writing(self):
+        return patch.object(self.server, "is_writing", new=True)
+
+    def settle(self, *, is_in_doubt=False):
+        self.server.run(self.server.decide_writes() if is_in_doubt else self.server.settle())
+
+    def restart(self, *, from_snapshot):
+        """End any fault, and kill and start the called member."""
+        self._close_clients()
+        self.server.run(self.server.heal())
+        if from_snapshot:
+            self._take_snapshot(self.called_port)
+        self.server.run(self.server.restart_member(self.called_number))
 
 
 def _build_terms(message, review, at, override):

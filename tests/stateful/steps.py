@@ -72,9 +72,9 @@ def needs(kind):
 
 
 class Steps(RuleBasedStateMachine):
-    def __init__(self, counts):
+    def __init__(self, counts, site):
         super().__init__()
-        self.world = World(counts)
+        self.world = World(counts, site)
         self.site, self.model = self.world.site, self.world.model
         self.archives = []
         self.changes_count_for_restart = 20
@@ -105,10 +105,11 @@ class Steps(RuleBasedStateMachine):
         self.world.counts["races"] += 1
         config, host = item.twin("config"), Item("value", item.namespace, "host")
         keys = self.model.items.get(config)
-        if keys is None or keys["host"] == "${{ host }}":
-            self.set_value(host, "db3", Way())
-        else:
-            self.set(config, content_of(keys) | {"y": "3"}, None, Way())
+        with self.site.calling_leader():
+            if keys is None or keys["host"] == "${{ host }}":
+                self.set_value(host, "db3", Way())
+            else:
+                self.set(config, content_of(keys) | {"y": "3"}, None, Way())
 
     # --- whole contents
 

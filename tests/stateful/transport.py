@@ -1,5 +1,6 @@
 """Carries the HTTP requests of the clients. It can let a colleague act between two of them."""
 
+from collections import defaultdict
 from contextlib import contextmanager
 from http.client import HTTPConnection
 from unittest.mock import patch
@@ -15,7 +16,7 @@ class Transport:
 
     def __init__(self, server):
         self._server = server
-        self._idle = []
+        self._idle = defaultdict(list)
         self._reads_left_count = 0
         self._interrupt = None
 
@@ -24,7 +25,8 @@ class Transport:
 
     def disconnect(self):
         while self._idle:
-            self._idle.pop().close()
+            for connection in self._idle.popitem()[1]:
+                connection.close()
 
     @contextmanager
     def interrupting(self, reads_count, act):
@@ -45,20 +47,22 @@ class Transport:
     async def _send(self, request):
         await request.aread()
         response = self._exchange(request)
-        if self._reads_left_count and request.method == "GET" and "accessToken" in request.headers:
+        has_read = request.method == "GET" and "accessToken" in request.headers and response.status_code != 503
+        if self._reads_left_count and has_read:
             self._reads_left_count -= 1
             if not self._reads_left_count:
                 await anyio.to_thread.run_sync(self._interrupt)
         return response
 
     def _exchange(self, request):
-        try:
-            connection = self._idle.pop()
-        except IndexError:
-            connection = HTTPConnection(self._server.address, timeout=PATIENCE_S)
+        idle = self._idle[request.url.port]
+        connection = idle.pop() if idle else HTTPConnection(request.url.host, request.url.port, timeout=PATIENCE_S)
         try:
             connection.request(request.method, request.url.raw_path.decode(), request.content or None, request.headers)
             answer = connection.getresponse()
             return httpx2.Response(answer.status, headers=answer.getheaders(), stream=httpx2.ByteStream(answer.read()))
+        except TimeoutError as error:
+            connection.close()
+            raise httpx2.ReadTimeout(str(error)) from None
         finally:
-            self._idle.append(connection)
+            idle.append(connection)

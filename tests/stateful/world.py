@@ -14,8 +14,11 @@ from stateful.refusals import list_reasons
 from stateful.site import CONFIGS, Site
 
 REFUSALS = (nacos_core.ServerRefused, nacos_core.PlanRefused, CommandRefused, InvalidParameter, SettingsError)
+_FAILURES = (*REFUSALS, nacos_core.Unreachable, nacos_core.OutcomeUnknown)
 MOMENT = timedelta(seconds=6)
 """The tasks of the server look for due work within this time."""
+_DOUBT = timedelta(minutes=2)
+"""A write without an answer is not older than this."""
 _REQUEST_LIFE = timedelta(days=90)
 _CAUSES = {"done": 0, "running": 1, "waiting": 1, "aborted": 2, "withdrawn": 2}
 """The changes in these states come first, because they explain why others are outdated."""
@@ -39,8 +42,8 @@ def require(holds, promise, *details):
 
 
 class World:
-    def __init__(self, counts: Counter):
-        self.site, self.model, self.counts = Site(), Model(), counts
+    def __init__(self, counts: Counter, site: Site):
+        self.site, self.model, self.counts = site, Model(), counts
         self._numbers = count(1)
         self._followed_index = 0
 
@@ -48,27 +51,56 @@ class World:
         """Make a change by `send(client, **terms)`, and judge the answer. Return whether it was accepted."""
         number = next(self._numbers)
         change.user, change.terms = way.user, self._build_terms(way, number)
-        client = self.site.client(way.user, next(iter(change.meant)).namespace)
+        client = self.site.operator(way.user, next(iter(change.meant)).namespace)
         seen = self.model.items
         options = {"message": f"reason {number}"}
         if way.overrides and way.user == ADMIN and self.model.is_protected:
             options["override"], change.is_approved = options["message"], True
         reasons = list_reasons(self.model, change, self.site.now)
+        troubles_count, earlier = self.site.troubles_count, self._list_changes() if self.site.may_fail else {}
+        racing = self.site.transport.interrupting(way.race_after, race) if way.race_after and race else nullcontext()
         try:
-            with self.site.transport.interrupting(way.race_after, race) if way.race_after and race else nullcontext():
+            with racing, self.site.writing():
                 result = send(client, **options, **change.terms)
-        except REFUSALS as error:
+        except _FAILURES as error:
+            is_troubled, result = self.site.troubles_count > troubles_count, None
+            require(is_troubled or isinstance(error, REFUSALS), "sound members answer", change, error)
+            self.site.settle(is_in_doubt=not isinstance(error, REFUSALS))
             if self.model.items != seen:
                 reasons.append("a colleague came first")
-            self._judge_refusal(change, error, reasons)
-            result = None
+            if isinstance(error, nacos_core.OutcomeUnknown):
+                result = self._find_outcome(change, earlier)
+            else:
+                self._judge_refusal(change, error, reasons + ["a member has a fault"] * is_troubled)
         else:
+            self.site.settle()
+            self.counts["answered despite a fault"] += self.site.troubles_count > troubles_count
             self._judge_result(change, result)
         if change.state == "done" and any(each.is_rolling for each in self.model.list_overlapping(change)):
             self.pass_time(MOMENT)  # for the rollout to notice it
         elif change.action == "apply":
             self.follow()
         return result is not None
+
+    def _list_changes(self):
+        changes = self.site.client().changes
+        return {each.change_id: each for each in changes.list(since=self.site.now - _DOUBT)}
+
+    def _find_outcome(self, change, earlier):
+        """Look for a write without an answer among the changes, as an operator would. Return its row, or None."""
+        known = {*earlier, *(each.id for each in self.model.open + self.model.done)}
+        rows = [row for id, row in self._list_changes().items() if id not in known]
+        require(len(rows) <= 1, "a write is applied at most once", change, *rows)
+        self.counts[f"outcome unknown: {'applied' if rows else 'not applied'}"] += 1
+        if not rows:
+            return None  # the comparison after each step finds it if it takes effect later
+        (row,) = rows
+        if change.action in ("import", "clone") and row.state == "done":  # each item is a write of its own
+            written = {Item(it.type, it.namespace_id, it.name) for it in row.items}
+            change.meant = {item: keys for item, keys in change.meant.items() if item in written}
+        state = "running" if row.state == "waiting" else row.state
+        self._judge_result(change, nacos_core.Change(row.change_id, state))
+        return row
 
     def _build_terms(self, way, number):
         terms = {}

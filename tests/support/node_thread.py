@@ -47,6 +47,11 @@ _logger = logging.getLogger("nacos_core")
 _logger.addHandler(_Log())
 
 
+def keep_log(lines: list[str]) -> None:
+    """Add the log of the current task, and of the tasks that it starts, to `lines`."""
+    _log_lines.set(lines)
+
+
 @contextmanager
 def _log_level(level: str | None) -> Iterator[None]:
     before = _logger.level
@@ -148,7 +153,7 @@ class NodeThread:
 
     @asynccontextmanager
     async def _open(self) -> AsyncIterator[Node]:
-        _log_lines.set(self._log_lines)
+        keep_log(self._log_lines)
         # Further threads of the core would count real time.
         own = ["--threads", "1", "--port", str(self.port), "--data", str(self.data)]
         flags = parse_flags([*own, *self.arguments])

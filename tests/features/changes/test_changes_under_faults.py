@@ -1,7 +1,7 @@
 """All kinds of change in a simulated cluster, with review, schedule, rollout, undo, wrong clocks and lost leaders.
 
 The reference is a dictionary and a list: the present items, and each change with the items before and after it.
-`tests/stateful` has more operations and lets them overlap, but on a single node with a right clock.
+`tests/stateful` has more operations and lets them overlap, but with right clocks.
 """
 
 import json
