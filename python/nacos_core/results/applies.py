@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.results.aliases import Alias, Time
 from nacos_core.results.changes import ChangeRow
+from nacos_core.results.meetings import Meeting
 from nacos_core.results.values import ValueUser
 
 
@@ -187,6 +188,8 @@ class AffectedChange(ChangeRow, kw_only=True):
 
     effect: Effect
     explanation: str
+    difference: str = ""
+    """If the apply overwrites it: the difference that it makes first, with masks."""
 
 
 class Plan(msgspec.Struct, rename="camel"):
@@ -207,6 +210,8 @@ class Plan(msgspec.Struct, rename="camel"):
     warnings: list[str] = []
     errors: list[str] = []
     """With any, the plan cannot be applied."""
+    meetings: list[Meeting] = []
+    """The fate of the open changes and gray releases that the apply meets, except the applies that it replaces."""
 
     @property
     def has_changes(self) -> bool:

@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.results.aliases import Alias, OptionalTime, Time
+from nacos_core.results.meetings import Meeting
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
 
@@ -179,12 +180,14 @@ class ChangeDifferences(msgspec.Struct):
     """The names of the items whose versions are no longer kept."""
 
 
-class NewChange(msgspec.Struct, rename="camel"):
+class NewChange(msgspec.Struct, rename="camel", omit_defaults=True):
     """The change that has taken another one back. For an active rollout it is that rollout. Null after a dry run."""
 
     change_id: str | None
     id: str | None
     """Its id in 0.3.0, which stays valid."""
+    meetings: list[Meeting] = []
+    """After a dry run: the open changes that the undo meets."""
 
 
 class PlannedItem(msgspec.Struct, rename="camel"):

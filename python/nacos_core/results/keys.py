@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.results.aliases import Time
+from nacos_core.results.meetings import Meeting
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
 Spelling: TypeAlias = Literal["auto", "kept", "text", "json"]
@@ -118,3 +119,5 @@ class KeysChanged(msgspec.Struct, rename="camel"):
     difference: str
     """A unified difference of the content, with masks."""
     warnings: list[str]
+    meetings: list[Meeting] = []
+    """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""

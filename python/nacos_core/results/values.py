@@ -4,6 +4,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.results.aliases import Alias, Time
+from nacos_core.results.meetings import Meeting
 
 
 class NamedValue(msgspec.Struct, rename="camel"):
@@ -106,6 +107,10 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     warnings: list[str] = []
     """Places at which some applications would read another text, and a namespace that does not exist."""
     change_id: str | None = None
+    meetings: list[Meeting] = []
+    """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""
+    is_unchanged: bool = False
+    """A dry run has found that the value is like this already."""
 
 
 class Reference(msgspec.Struct, rename="camel"):

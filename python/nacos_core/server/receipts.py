@@ -16,6 +16,7 @@ from nacos_core.results.receipts import Receipt
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
+    from nacos_core.results.meetings import Meeting
     from nacos_core.server.background import Background
 
 Request: TypeAlias = HttpRequest | GrpcRequest
@@ -39,19 +40,22 @@ class Draft:
         """Those that were applied, even without an effect. Each is followed by the commands inside it."""
         self.sent_attributes: Mapping[str, str | None] | None = None
         """Set if the request carries one content. Warnings may describe that, because the sender knows it."""
-        self.is_bulk = False
-        """The writes are the parts of an import or the like."""
         self.changes: dict[str, str] = {}
         """The state by the id of a change. The empty id stands for an effect that cannot be named."""
+        self.meetings: list[Meeting] = []
 
     def build(self, warnings: list[str]) -> Receipt:
         """Return the receipt."""
-        if rest_count := len(warnings[WARNINGS_COUNT_MAX:]):
-            warnings = [*warnings[:WARNINGS_COUNT_MAX], f"there are {rest_count} more warnings"]
+        id, state = "", "done" if self.changes else "unchanged"
         if len(self.changes) == 1:
             ((id, state),) = self.changes.items()
-            return Receipt(id, state, warnings)
-        return Receipt("", "done" if self.changes else "unchanged", warnings)
+        return Receipt(id, state, shorten(warnings), meetings=self.meetings)
+
+
+def shorten(warnings: list[str]) -> list[str]:
+    """Return the first warnings of an answer, and the number of the others."""
+    rest_count = len(warnings[WARNINGS_COUNT_MAX:])
+    return [*warnings[:WARNINGS_COUNT_MAX], f"there are {rest_count} more warnings"] if rest_count else warnings
 
 
 Warn: TypeAlias = Callable[[Draft], Awaitable[list[str]]]

@@ -4,8 +4,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import parse_qsl
 
+import msgspec
+
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.errors import Coded, ConfigRefused, NacosCoreError
+from nacos_core.results.meetings import Meeting
 
 REVIEW_HEADER: Final = "nacos-review"
 """Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
@@ -18,11 +21,21 @@ class Submitted(NacosCoreError, Coded):
     status = 202
     code = (20202, "submitted for review")
 
-    def __init__(self, id: int, state: str, change_id: str, text: str, warnings: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        id: int,
+        state: str,
+        change_id: str,
+        text: str,
+        warnings: Sequence[str] = (),
+        meetings: Sequence[Meeting] = (),
+    ) -> None:
         super().__init__(text)
         self.data: dict[str, Any] = {"id": id, "state": state, "changeId": change_id}
         if warnings:
             self.data["warnings"] = list(warnings)
+        if meetings:
+            self.data["meetings"] = msgspec.to_builtins(meetings)
 
     def with_warnings(self, warnings: Sequence[str]) -> "Submitted":
         """Add warnings to the text and the data, and return this answer."""

@@ -29,6 +29,7 @@ from nacos_core.server.receipts import Receipts, Warn
 if TYPE_CHECKING:
     from nacos_core.common.rollout_defaults import RolloutPlan
     from nacos_core.results.keys import KeyEdit
+    from nacos_core.results.meetings import Forecast
     from nacos_core.server.background import Background
 
 Request: TypeAlias = HttpRequest | GrpcRequest
@@ -101,6 +102,8 @@ class Step(msgspec.Struct, frozen=True):
     """Returns True if ``handle`` would pass all writes of a batch on. None: the node warns and takes no batches."""
     warn: Warn | None = None
     """Returns warnings for the receipt of a request, after its last write."""
+    foresee: Callable[[Request, Sequence["Write"]], Awaitable["Forecast"]] | None = None
+    """Answers ``Writes.foresee``. One step has it."""
 
 
 class PlainWrites(msgspec.Struct, eq=False):
@@ -141,6 +144,10 @@ class Write(msgspec.Struct, eq=False):
     """The steps in which it is to reach the clients."""
     label: Label | None = None
     """Wraps the command for the log, so that it names the change that it belongs to."""
+    guard: Label | None = None
+    """Wraps it, so that the members repeat the checks that protect the writes of others."""
+    seen_md5: str | None = None
+    """The formal content that must still be there when it is applied. Empty: there must be none."""
     warnings: tuple[str, ...] = ()
     """For the sender of a write with a plan."""
     key_edits: "tuple[KeyEdit, ...]" = ()
@@ -335,6 +342,23 @@ class Writes:
     async def check(self, commands: Iterable[Command], request: Request | None = None) -> None:
         """Raise the error with which a bulk write of these commands would be refused, apart from their review."""
         await self._check_all(commands, "client", request)
+
+    async def foresee(
+        self,
+        command: Command,
+        request: Request,
+        plan: "RolloutPlan | None" = None,
+        key_edits: "tuple[KeyEdit, ...]" = (),
+    ) -> "Forecast":
+        """Return whether a write changes anything, and the open changes that it meets. Call ``confirm`` first.
+
+        Raises:
+            CommandRefused: it would revert a change that its author has not seen.
+        """
+        (foresee,) = (step.foresee for step in self._steps if step.foresee)
+        return await foresee(
+            request, [Write(command, "request", request, _ignore, iter(()), plan=plan, key_edits=key_edits)]
+        )
 
     async def _check_all(
         self,

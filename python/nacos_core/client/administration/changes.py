@@ -19,6 +19,7 @@ from nacos_core.common.items import Items, Page
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.results.changes import ChangeDetails, ChangeDifferences, ChangePage, ChangeRow, NewChange
+from nacos_core.results.meetings import list_warnings
 from nacos_core.results.reviews import ReviewRequest, ShownRequest
 from nacos_core.results.rollouts import RolloutStatus
 
@@ -132,11 +133,15 @@ class Changes:
         warn(*found.warnings)
         if dry_run:
             # Only a cluster without members of 0.3.0 makes such ids. They would ignore ``dryRun``, and undo it.
+            checked = NewChange(None, None)
             if id.startswith("change-"):
-                await remote.send("POST", f"{CHANGE_PATH}/undo", id=id, changeMessage=remote.message, dryRun=True)
+                checked = await remote.post(
+                    f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
+                )
             elif found.obstacle:
                 raise ServerRefused(found.obstacle.text)
-            return Change("", "checked", NewChange(None, None))
+            warn(*map(respell, list_warnings(checked.meetings)))
+            return Change("", "checked", checked, meetings=tuple(checked.meetings))
         if remote.steps:
             return await rollouts.start_undo(remote, id)
         done = await remote.post(f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message)
@@ -150,14 +155,17 @@ class Changes:
         """Continue paused steps, or allow the next step if it waits for a person."""
         return await self._steer(id, "continue")
 
+    async def abort(self, id: AnyChange) -> RolloutStatus:
+        """End the steps, and return their clients to the formal version. Unlike ``undo``, it fails after them."""
+        return await self._steer(id, "abort")
+
     async def review(self, id: AnyChange, *, reveal: bool = False) -> ShownRequest:
         """Return the request of a change with its revision and its difference. The audit log records ``reveal``."""
         return await self._remote.get(REQUEST_PATH, ShownRequest, id=await self._remote.find_request(id), reveal=reveal)
 
     async def approve(self, id: AnyChange, *, revision: int, message: str = "", force: bool = False) -> ReviewRequest:
         """Approve the request of another person, if it still has the revision that ``review`` has shown."""
-        forced = Changes(self._remote.on({"force": force}))
-        return await forced._edit("POST", "/approve", id, revision=revision, comment=message)
+        return await self._edit("POST", "/approve", id, force=force, revision=revision, comment=message)
 
     async def reject(self, id: AnyChange, *, message: str = "") -> ReviewRequest:
         """Reject a request."""
@@ -179,15 +187,22 @@ class Changes:
         """Set the time of a request; None: as soon as it is approved. A reviewed one then needs a new approval."""
         return await self._edit("PUT", "", id, scheduledTime=0 if at is None else to_ms(at))
 
-    async def _edit(self, method: str, path: str, id: AnyChange, **fields: object) -> ReviewRequest:
-        number = await self._remote.find_request(id)
-        return decode(await self._remote.send(method, REQUEST_PATH + path, id=number, **fields), ReviewRequest)
+    async def _edit(
+        self, method: str, path: str, id: AnyChange, *, force: bool = False, **fields: object
+    ) -> ReviewRequest:
+        number, remote = await self._remote.find_request(id), self._remote.on({"force": force})
+        edited = decode(await remote.send(method, REQUEST_PATH + path, id=number, **fields), ReviewRequest)
+        remote.conclude(None)
+        return edited
 
     async def _steer(self, id: AnyChange, order: str) -> RolloutStatus:
         change = (await self._remote.read_meant_change(id)).change
         if change.rollout_id is None or not change.is_open:
             raise ServerRefused(f"{change.change_id} takes no steps now: its state is {change.state}")
-        return await rollouts.steer(self._remote, change.rollout_id, order)
+        remote = self._remote.on({})
+        status = await rollouts.steer(remote, change.rollout_id, order)
+        remote.conclude(None)
+        return status
 
 
 class BlockingChanges(FoundPart[Changes]):
@@ -201,6 +216,7 @@ class BlockingChanges(FoundPart[Changes]):
     undo = blocking(Changes.undo)
     pause = blocking(Changes.pause)
     resume = blocking(Changes.resume)
+    abort = blocking(Changes.abort)
     review = blocking(Changes.review)
     approve = blocking(Changes.approve)
     reject = blocking(Changes.reject)

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Sequence
 from copy import copy
+from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack, cast
 
@@ -209,23 +210,24 @@ class Configurations(ConfigClient):
             CasMismatch: the configuration has changed meanwhile.
         """
         from nacos_core.client.administration.effects import list_earlier
-        from nacos_core.client.administration.promotion import open_sides
+        from nacos_core.client.administration.promotion import foresee_promotion, open_sides
         from nacos_core.client.administration.remote import ask
 
         if isinstance(keys, str) or not (keys or missing):
             raise SettingsError(respell("give a list of keys, or --missing"))
         async with open_sides(source, self._session.remote) as sides:
             shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
+        remote = self._session.remote
+        foresee = partial(foresee_promotion, remote, data_id, group, base, result, terms)
         if not shown.keys:
-            remote = self._session.remote
             if earlier := await list_earlier(remote, remote.name_config(data_id, group), terms.get("at")):
                 why = f"the target has these keys now, but {earlier[0]} changes {data_id} first"
                 raise ConfigRefused(f"{why}: promote them after that, or schedule a whole content")
-            return Change("", "unchanged", shown)
+            return Change("", "unchanged", shown, meetings=await foresee())
         if confirm and not await ask(confirm, shown):
             raise ConfigRefused("nothing was copied")
         if dry_run:
-            return Change("", "checked", shown)
+            return Change("", "checked", shown, meetings=await foresee())
         if await self.stored(data_id, group=group) != base:  # the condition would pass after a removal
             raise CasMismatch
         terms["message"] = terms.get("message") or ("" if terms.get("review") else f"promoted from {source}")

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeAlias, Unpack
 
 import msgspec
+from msgspec.structs import replace
 
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode, name_override
@@ -120,9 +121,9 @@ class Keys:
             return await self._open_locally(data_id, group).change(edits, terms, is_dry_run=dry_run)
         warn(*map(respell, done.warnings))
         if done.state in ("unchanged", "checked"):
-            return Change("", done.state, done)
+            return Change("", done.state, done, meetings=tuple(done.meetings))
         change = remote.conclude(done, done.change_id)
-        return change if done.state == "done" else Change(change.id, "running", cluster=change.cluster)
+        return change if done.state == "done" else replace(change, state="running", details=None)
 
     def _name(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> dict[str, str]:
         return self._remote.name_config(data_id, group) | encode(key=key, secrets="reveal" if reveal else "hide")

@@ -48,7 +48,7 @@ _ARGUMENTS: Final = {
 """The argument for each option of a command. Options of servers, such as ``--auth``, have none."""
 _OPTION: Final = re.compile(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
 """An option with its placeholder. A whole command in backticks matches too, so that it stays as it is."""
-_ON_CHANGE: Final = re.compile(r"nacos-core changes (show|submit|undo|withdraw) ([a-z]+-\d+)")
+_ON_CHANGE: Final = re.compile(r"nacos-core changes (renew|show|submit|undo|withdraw) ([a-z]+-\d+)")
 """Pasted from the log of a program, such a command could reach another cluster."""
 
 

@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from typing import Final
 
+from msgspec.structs import replace
+
 from nacos_core.client.administration import effects, rollouts
 from nacos_core.client.administration.remote import Remote, name_override
 from nacos_core.client.administration.rollouts import ROLLOUT_PATH, Status
@@ -62,7 +64,7 @@ class OlderNames:
         )
         if values is None:
             await effects.warn_if_unfilled(remote, key, content, RELEASE)
-        return Change(remote.conclude(None, started.change_id).id, "running", started)
+        return replace(remote.conclude(started, started.change_id), state="running", details=started)
 
     async def steer_rollout(self, data_id: str, group: str, order: str) -> RolloutStatus:
         """Let the rollout of a configuration "pause", "continue" or "abort"."""

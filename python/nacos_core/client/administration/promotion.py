@@ -8,11 +8,12 @@ from typing import NamedTuple
 import anyio
 
 from nacos_core.client import contexts
+from nacos_core.client.administration import forecasts
 from nacos_core.client.administration.namespaces import explain_missing
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.one_config import find_hidden_lines, read_stored
-from nacos_core.client.administration.remote import Remote
-from nacos_core.client.administration.terms import Progress
+from nacos_core.client.administration.remote import Remote, encode
+from nacos_core.client.administration.terms import Progress, Terms
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
@@ -24,6 +25,7 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import MASK, hidden_difference
 from nacos_core.results.config import StoredConfig
+from nacos_core.results.meetings import Meeting, list_warnings
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 
@@ -33,6 +35,20 @@ class Planned(NamedTuple):
     shown: KeyPromotion
     base: StoredConfig
     result: StoredContent
+
+
+async def foresee_promotion(
+    target: Remote, data_id: str, group: str, base: StoredConfig, result: StoredContent, terms: Terms
+) -> tuple[Meeting, ...]:
+    """Warn of the open changes that a promotion meets, and return them. Raise the refusal that its write would get."""
+    version = {"content": result.content, "type": base.type or "", "revision": ""}
+    item = {**target.name_config(data_id, group), **version, "attributes": encode(values=result.is_template or None)}
+    is_computed = result.content != base.content  # otherwise nothing would be written, so nothing is refused
+    flags = {"keepBase": is_computed, "check": is_computed, "inSteps": terms.get("steps") is not None}
+    forecast = await forecasts.foresee(target.admin, {"publish": [item]}, terms.get("at"), **flags)
+    meetings = forecast.meetings if forecast else []
+    warn(*map(respell, list_warnings(meetings)))
+    return tuple(meetings)
 
 
 @asynccontextmanager

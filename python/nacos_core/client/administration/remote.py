@@ -1,6 +1,6 @@
 """The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 from copy import copy
 from datetime import datetime
@@ -116,15 +116,20 @@ class Remote:
         """Note what the server has said about a write."""
         self.receipts.append(decode(data, Receipt))
 
-    def conclude(self, details: Answer | None, id: str = "") -> Change[Answer]:
-        """Return the result of a direct write, and report its warnings. ``id`` is the one in its answer, if any."""
+    def conclude(self, details: Answer | None, id: str = "", told: Container[str] = ()) -> Change[Answer]:
+        """Return the result of a direct write, and report its warnings.
+
+        Args:
+            id: the one in its answer, if any.
+            told: warnings that the user has seen already.
+        """
         if not self.receipts:
             return Change(id, "done", details)
         receipt = self.receipts[-1]
-        warn(*map(respell, receipt.warnings))
+        warn(*(respell(text) for text in receipt.warnings if text not in told))
         if receipt.state == "unchanged":
-            return Change("", "unchanged", details)
-        return Change(receipt.id or id, "done", details, cluster=receipt.cluster)
+            return Change("", "unchanged", details, meetings=tuple(receipt.meetings))
+        return Change(receipt.id or id, "done", details, cluster=receipt.cluster, meetings=tuple(receipt.meetings))
 
     async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
         lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"

@@ -49,7 +49,7 @@ async def _begin(remote: Remote, request: Awaitable[Any]) -> Change[Any]:
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
     warn(*started.get("warnings", ()))
-    return Change(remote.conclude(None, started["changeId"]).id, "running", cluster=remote.cluster)
+    return msgspec.structs.replace(remote.conclude(None, started["changeId"]), state="running")
 
 
 async def load(remote: Remote, key: dict[str, str] | None = None) -> list[RolloutStatus]:

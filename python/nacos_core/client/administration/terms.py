@@ -12,6 +12,7 @@ from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, Server
 from nacos_core.client.http.confirmation import requiring_confirmation
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
+from nacos_core.results.meetings import Meeting
 
 Details = TypeVar("Details", covariant=True)
 Shown = TypeVar("Shown")
@@ -159,6 +160,8 @@ class Change(msgspec.Struct, Generic[Details], frozen=True):
     """What limits its effect, such as a gray release or a content that does not parse."""
     cluster: str = ""
     """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
+    meetings: tuple[Meeting, ...] = ()
+    """The open changes and gray releases that it meets, each with its fate. Servers before 0.7.0 name none."""
 
     @property
     def change_id(self) -> str:
@@ -196,4 +199,5 @@ async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
         number, warnings = error.data["id"], tuple(error.data.get("warnings", ()))
         id = error.data.get("changeId") or f"request-{number}"
         note, cluster = respell(str(error)), error.data.get("cluster", "")
-        return Change(id, error.data["state"], request_id=number, note=note, warnings=warnings, cluster=cluster)
+        meetings = msgspec.convert(error.data.get("meetings", ()), tuple[Meeting, ...])
+        return Change(id, error.data["state"], None, number, note, warnings, cluster, meetings)

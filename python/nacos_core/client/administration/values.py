@@ -15,6 +15,7 @@ from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_ite
 from nacos_core.common.items import one_page
 from nacos_core.common.optional_core import require_core
 from nacos_core.errors import SettingsError
+from nacos_core.results.meetings import list_warnings
 from nacos_core.results.values import ChangedValue, Extraction, NamedValue, ValueDetails
 
 Answer = TypeVar("Answer")
@@ -135,10 +136,12 @@ class Values:
         done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
         if "sharedWith" not in wanted and (done.apply_id is not None or dry_run):
             warn(*done.warnings)
-            if not remote.receipts:
+            if not remote.receipts and not done.meetings:
                 warn(*effects.describe_hidden(done.users))
         if done.apply_id is None:
-            return Change("", "checked" if dry_run else "unchanged", done)
+            warn(*map(respell, list_warnings(done.meetings)))
+            is_checked = dry_run and not done.is_unchanged
+            return Change("", "checked" if is_checked else "unchanged", done, meetings=tuple(done.meetings))
         return remote.conclude(done, done.change_id or f"apply-{done.apply_id}")
 
     async def _explain(self, request: Awaitable[Answer]) -> Answer:

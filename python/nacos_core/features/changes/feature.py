@@ -10,12 +10,7 @@ from nacos_core.server.writes import Step
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step(
-        "receipt",
-        partial(receipts.name_change, host.context),
-        passes_batch=receipts.passes_batch,
-        warn=partial(receipts.warn_of_outdated, host.context),
-    )
+    yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=receipts.passes_batch)
 
 
 FEATURE: Final = Feature(endpoints=[changes, applies, planned], steps=_steps)

@@ -321,6 +321,16 @@ def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges
     return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
 
 
+def rebase_apply(state: "StateMachine", command: ApplyChanges) -> ApplyChanges:
+    """Give an apply the present revisions as its conditions."""
+    replace, configs = msgspec.structs.replace, state.hub.configs
+    changes = [replace(each, base=revision_of(configs.get(*each.command.key))) for each in command.changes]
+    if not command.values:  # the plain kind of apply has no such field
+        return replace(command, changes=changes)
+    values = [replace(each, base=state[Values].find_revision(each.reference)) for each in command.values]
+    return replace(command, changes=changes, values=values)
+
+
 def describe_items(command: ApplyChanges, number: object, *, is_rollout: bool) -> Iterator[tuple[str, str, str]]:
     """Yield action, object and details for the audit log: of its values, and for a rollout also of its edits."""
     detail = f"{'rollout' if is_rollout else 'apply'} {number}: {command.message}".removesuffix(": ")

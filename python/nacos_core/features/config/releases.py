@@ -3,7 +3,9 @@
 from collections.abc import Container
 from typing import TYPE_CHECKING, Final
 
+from nacos_core import limits
 from nacos_core.common.names import Key
+from nacos_core.results.config import FormalChange
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, GrayView
@@ -29,3 +31,23 @@ def find_unchanged(configs: "Configs", key: Key, changed: Container[tuple[Key, s
         changed: keys and names of the releases that change together with it.
     """
     return [each.name for each in configs.grays(*key) if (key, each.name) not in changed]
+
+
+def find_formal_change(configs: "Configs", key: Key, release: "GrayView") -> FormalChange | None:
+    """Return the last change of the formal content if it differs from that at the start of a release."""
+    formal = configs.get(*key)
+    current_md5 = first_md5 = "" if formal is None else formal.md5
+    if current_md5 == release.config.md5:
+        return None
+    last = None
+    for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+        if event.gray is None:
+            first_md5 = "" if event.operation == "I" else event.config.md5
+            if last is None and first_md5 != current_md5:
+                last = FormalChange(event.stamped_ms, event.source_user)
+        elif event.gray[0] == release.name and event.operation == "I":
+            return None if first_md5 == current_md5 else last
+    # The history has lost the start of the release, so only the times remain. Equal ones leave the order open.
+    if formal is None or formal.last_modified_ms < release.config.created_ms:
+        return last
+    return last or FormalChange(formal.last_modified_ms, formal.source_user)

@@ -30,6 +30,8 @@ class Start(NamedTuple):
     """The state from which a change is computed. If it differs afterwards, the change is computed again."""
 
     version: Version | None
+    base: Version | None
+    """The same, without the changes of its own request."""
     revision: str
     """Of the present configuration."""
     kept_edits: tuple[KeyEdit, ...] | None = ()
@@ -43,21 +45,21 @@ def find_start(state: "StateMachine", key: Key, later: Later | None) -> Start:
     reviews, present = state[Reviews], state.hub.configs.get(*key)
     version, revision = read_version(present), revision_of(present)
     if later is None:
-        return Start(version, revision)
+        return Start(version, version, revision)
     request = _find_request(reviews, later)
     planned = reviews.find_plan(replace(request, edits=[Edit(key, "publish", "", None, None)])).get(key)
     base = version if planned is None else planned.version
     own = request.find_edit(key)
     if own is None:
-        return Start(base, revision)
+        return Start(base, base, revision)
     keyed = request.find_keyed(key)
     if keyed is not None:
         is_outdated = own.before != base
-        return Start(base if is_outdated else own.after, revision, keyed.edits, is_outdated)
+        return Start(base if is_outdated else own.after, base, revision, keyed.edits, is_outdated)
     if own.action != "publish" or own.before != base or not _keeps_fields(own):
         name = reviews.show_id(request.id)
         raise ConfigRefused(f"{name} changes more than the content of {key[2]}, or is outdated: open a new request")
-    return Start(own.after, revision, kept_edits=None)
+    return Start(own.after, base, revision, kept_edits=None)
 
 
 def _keeps_fields(edit: Edit) -> bool:

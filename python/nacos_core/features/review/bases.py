@@ -183,10 +183,13 @@ def _find_rollout(state: "StateMachine", key: Key) -> Rollout | None:
 
 def check_due(state: "StateMachine", request: Request) -> None:
     """Raise ``CommandRefused`` if a request would now revert a change that has left its difference as it was."""
-    if not request.computed_keys:
-        return
-    commands = state[Reviews].decode(request)
-    check_rollouts(state, commands, request.computed_keys)
+    if request.computed_keys:
+        check_computed(state, state[Reviews].decode(request), request.computed_keys)
+
+
+def check_computed(state: "StateMachine", commands: Sequence[Command], keys: Collection[Key]) -> None:
+    """Raise ``CommandRefused`` if commands with computed contents would now revert a change beside their bases."""
+    check_rollouts(state, commands, keys)
     undo = commands[0].changes if isinstance(commands[0], StartChangeRollout) else commands[0]
     if isinstance(undo, ApplyChanges) and undo.undone_id:
         retired = [name for edit in undo.edits() for name in find_retired(state, undo, edit)]

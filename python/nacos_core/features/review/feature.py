@@ -8,8 +8,9 @@ from nacos_core.features.review.api import protections, requests, resuming
 from nacos_core.features.review.api.base_guard import BaseGuard
 from nacos_core.features.review.api.conditions import StrictConditions
 from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.api.forecasts import Forecaster
 from nacos_core.features.review.api.gate import ReviewGate
-from nacos_core.features.review.commands import authoring, decisions, following
+from nacos_core.features.review.commands import authoring, decisions, following, guarded
 from nacos_core.features.review.commands import protections as protection_commands
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
@@ -22,16 +23,18 @@ def _open(host: Host) -> None:
     state = host.context.state
     state[Values].add_schedule(state[Reviews].list_scheduled)
     host.keep(KeyFollower(host.context))
+    host.keep(Forecaster(host.context))
 
 
 def _steps(host: Host) -> Iterator[Step]:
     conditions = StrictConditions(host.context.state)
     yield Step("review", conditions.check, conditions.check_all, passes_batch=passes_every_batch)
     gate = ReviewGate(host.context)
-    yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch)
+    yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch, foresee=gate.foresee)
     bases = BaseGuard(host.context)  # a plain publication has no condition
     yield Step("protections", bases.check, bases.check_all, passes_batch=passes_every_batch)
-    yield Step("receipt", None, warn=host.context.own(KeyFollower).follow_write)
+    forecaster = host.context.own(Forecaster)  # a batch has no write that asks for a receipt
+    yield Step("receipt", forecaster.watch, passes_batch=passes_every_batch, warn=forecaster.warn)
 
 
 async def _start(host: Host) -> None:
@@ -44,7 +47,13 @@ async def _start(host: Host) -> None:
 
 FEATURE: Final = Feature(
     state=[Reviews],
-    commands=(*protection_commands.COMMANDS, *authoring.COMMANDS, *decisions.COMMANDS, *following.COMMANDS),
+    commands=(
+        *protection_commands.COMMANDS,
+        *authoring.COMMANDS,
+        *decisions.COMMANDS,
+        *following.COMMANDS,
+        *guarded.COMMANDS,
+    ),
     endpoints=[protections, requests, resuming],
     open=_open,
     steps=_steps,

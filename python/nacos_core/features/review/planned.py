@@ -14,7 +14,7 @@ from msgspec.structs import asdict, replace
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
 from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.config.change_sets import ApplyChanges, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, rebase_apply
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step
 from nacos_core.features.config.versions import Version
@@ -22,7 +22,6 @@ from nacos_core.features.review.edits import Edit, UsedValue, find_edits, list_s
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.filling import has_references
-from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 
@@ -98,7 +97,7 @@ def list_used_keys(edits: Iterable[Edit]) -> set[Key]:
     keys = set()
     for edit in edits:
         keys.add(edit.key)
-        keys.update(_key_of(each.reference) for each in edit.used_values)
+        keys.update(key_of_value(each.reference) for each in edit.used_values)
     return keys
 
 
@@ -106,7 +105,7 @@ def list_rolling(state: "StateMachine", keys: set[Key]) -> Iterator[OpenEdits]:
     """Yield the active rollouts of sets that change one of these keys."""
     for id, staged in state[Rollouts].staged.items():
         changed = [each.key for each in staged.apply.edits()]
-        changed += (_key_of(each.reference) for each in staged.apply.values)
+        changed += (key_of_value(each.reference) for each in staged.apply.values)
         if not keys.isdisjoint(changed):
             yield OpenEdits(f"rollout-{id}", find_edits(state, [staged.apply]))
 
@@ -167,7 +166,7 @@ def _with_placeholders(edit: Edit, plan: dict[Key, Planned]) -> Edit:
     """Return an edit whose planned values have placeholders as their revisions."""
     used_values = []
     for each in edit.used_values:
-        earlier = plan.get(_key_of(each.reference))
+        earlier = plan.get(key_of_value(each.reference))
         used_values.append(each if earlier is None else UsedValue(each.reference, earlier.placeholder))
     return replace(edit, used_values=tuple(used_values))
 
@@ -215,15 +214,10 @@ def rebase(state: "StateMachine", command: Command) -> Command:
     """Give an apply the present revisions as its conditions. The caller has found its edits to be unchanged."""
     if isinstance(command, StartChangeRollout):
         return replace(command, changes=rebase(state, command.changes))
-    if not isinstance(command, ApplyChanges):
-        return command
-    changes = [replace(each, base=revision_of(state.hub.configs.get(*each.command.key))) for each in command.changes]
-    if not command.values:  # the plain kind of apply has no such field
-        return replace(command, changes=changes)
-    values = [replace(each, base=state[Values].find_revision(each.reference)) for each in command.values]
-    return replace(command, changes=changes, values=values)
+    return rebase_apply(state, command) if isinstance(command, ApplyChanges) else command
 
 
-def _key_of(reference: str) -> Key:
+def key_of_value(reference: str) -> Key:
+    """Return the key of a value, which has no group."""
     namespace, _, name = reference.partition("/")
     return namespace, "", name

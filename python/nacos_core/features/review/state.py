@@ -1,6 +1,7 @@
 """Protected namespaces and requests for review, as the commands of the log define them."""
 
 from collections.abc import Callable, Iterator
+from copy import copy
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -215,6 +216,12 @@ class Reviews:
     def __iter__(self) -> Iterator[Request]:
         """Return the requests, the newest first."""
         return iter(sorted(self._requests.values(), key=lambda each: -each.id))
+
+    def copy_into(self, view: "StateMachine") -> "Reviews":
+        """Return these requests as a part of another view of the state (``overlay``). The copy must only be read."""
+        other = copy(self)
+        other._state = view
+        return other
 
     def get(self, id: int) -> Request | None:
         """Return the request with this id."""

@@ -1,7 +1,8 @@
 """Who may see a request, and each of its edits."""
 
 from collections.abc import Callable
-from typing import Literal
+from functools import partial
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
@@ -9,6 +10,10 @@ from nacos_core.common.names import Key
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import is_visible
 from nacos_core.features.review.state import Request
+from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
+
+if TYPE_CHECKING:
+    from nacos_core.server import context as server
 
 
 class Viewer(msgspec.Struct, frozen=True):
@@ -27,12 +32,21 @@ class Viewer(msgspec.Struct, frozen=True):
 
     def may_view(self, edit: Edit) -> bool:
         """Return whether the user may see an edit. The AI registry has no viewers, but private resources."""
-        key = edit.permission_key
-        if edit.is_of_value:
-            return self.may("v", "value", key) or self.may("w", "value", key)
         if not edit.resource_kind:
+            return self.may_view_key(edit.key)
+        return self.may("r", "config", edit.permission_key) and (self.reads_all or is_visible(edit, self.user or ""))
+
+    def may_view_key(self, key: Key) -> bool:
+        """Return whether the user may see a configuration, or the value whose key has no group."""
+        if key[1]:
             return self.may("v", "config", key)
-        return self.may("r", "config", key) and (self.reads_all or is_visible(edit, self.user or ""))
+        return self.may("v", "value", (key[0], ANY, key[2])) or self.may("w", "value", (key[0], ANY, key[2]))
+
+
+def build_viewer(context: "server.Context", request: "server.Request") -> Viewer:
+    """Return the rights of the user of a request to see requests for review."""
+    rights = partial(may, context, request)
+    return Viewer(request.user, rights, is_administrator(context, request), may_read_all(context, request))
 
 
 def find_own_edits(request: Request, user: str | None) -> list[Edit]:

@@ -103,7 +103,7 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
 
     def _check(self, state: "StateMachine", new_md5: str) -> None:
         key = self.release.key
-        _check_free(state, key)
+        check_free(state, key)
         formal = state.hub.configs.get(*key)
         if formal is not None and (formal.md5, formal.values) == (new_md5, self.release.values):
             raise CommandRefused(f"{key[2]} has this content already: there is nothing to roll out")
@@ -167,7 +167,7 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
         """Return the releases. Raise ``CommandRefused`` if they cannot be published now."""
         releases = staging.build_releases(state, replace(self.changes, message=self.message))
         for release, _ in releases:
-            _check_free(state, release.key)
+            check_free(state, release.key)
             staging.check_room(state, release.key)
         return releases
 
@@ -193,7 +193,8 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
         return self.changes.describe()[0], _describe_checks(self.checks, _describe_plan(self, self.message))
 
 
-def _check_free(state: "StateMachine", key: Key) -> None:
+def check_free(state: "StateMachine", key: Key) -> None:
+    """Raise ``CommandRefused`` unless a rollout of a configuration can start now."""
     if (active := state[Rollouts].find_active(key)) is not None:
         name = record.id if (record := state[ChangeStore].find(active.name)) else active.id
         raise CommandRefused(f"rollout {name} of {key[2]} has not ended: wait for it, or abort it")

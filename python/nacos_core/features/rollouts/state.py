@@ -1,6 +1,7 @@
 """Replicated state of the rollouts. It has everything that a new leader needs to judge a step."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
+from copy import copy
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -182,6 +183,13 @@ class Rollouts:
     def __iter__(self) -> Iterator[Rollout]:
         """Iterate over the active rollouts and then the ended ones, the newest first."""
         return iter([*reversed(self.active.values()), *reversed(self._ended)])
+
+    def copy_without(self, ids: Container[int]) -> "Rollouts":
+        """Return a copy that lacks some active rollouts. It must only be read."""
+        other = copy(self)
+        other.active = {key: each for key, each in self.active.items() if each.id not in ids}
+        other.staged = {id: each for id, each in self.staged.items() if id not in ids}
+        return other
 
     def find_next_id(self, state: "StateMachine") -> int:
         """Return the id of a new rollout."""

@@ -1,6 +1,7 @@
 """The named values of all namespaces, with their earlier versions."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from copy import copy
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
@@ -177,6 +178,13 @@ class Values:
             by_age = sorted(self._removed.values(), key=lambda each: (each.current.revision, each.reference))
             self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
         self._secret_texts = {}
+
+    def copy_with(self, values: list[Value]) -> "Values":
+        """Return a copy that has these changed values."""
+        other = copy(self)
+        other._present, other._removed, other._former = dict(self._present), dict(self._removed), dict(self._former)
+        other.put(values)
+        return other
 
     def _keep_former(self, secret: Value) -> None:
         if self._versions is not None and self._versions.used >= FORMER_SECRETS_VERSION:

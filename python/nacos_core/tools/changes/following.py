@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 import nacos_core
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
+from nacos_core.tools.changes.meetings import report_meetings
 from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, Finished
 
 if TYPE_CHECKING:
@@ -26,6 +27,8 @@ _RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 
 def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
     """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
+    if change.request_id is None:  # the note of a request names them
+        report_meetings(out, client, change)
     if change.request_id is not None:
         report_submitted(out, change)
     elif change.state == "unchanged" and change.details is None:  # such as steps that would release nothing
@@ -54,7 +57,8 @@ def report_change(out: Printer, change: Change[object], fields: dict[str, object
 
 def describe_outcome(change: Change[object]) -> dict[str, object]:
     """Return the fields that the JSON of a write gets beside its details."""
-    return {"state": change.state, "changeId": change.id} if change.id else {"state": change.state}
+    fields = {"state": change.state, "changeId": change.id, "meetings": change.meetings}
+    return {name: each for name, each in fields.items() if each}
 
 
 def hint_at_undo(out: Printer, change: Change[object]) -> None:
@@ -77,7 +81,7 @@ def report_submitted(out: Printer, change: Change[object], *details: object) -> 
     """Print a change that waits for a review or a time. Scripts read the number of its request, and people its id."""
     request = {"id": change.request_id, "state": change.state, "changeId": change.id}
     note = change.note.replace(f"request {change.request_id}", change.id, 1) if out.is_for_person else change.note
-    out.result(out.merge(*details, request=request), note)
+    out.result(out.merge(*details, request=request | ({"meetings": change.meetings} if change.meetings else {})), note)
     if not out.is_for_person:
         out.hint(f"id: {change.id}")
 

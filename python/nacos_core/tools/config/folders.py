@@ -155,7 +155,11 @@ def _print_differences(out: Printer, found: Plan) -> None:
         out.text(f"Values: {_count_actions(each.action for each in found.values)}.")
     if found.prunable_count:
         out.text(f"{found.prunable_count} only on the server: --prune lists and removes them.")
-    out.text(*(f"! {each.explanation}" for each in found.open_changes))
+    for each in found.open_changes:
+        out.text(f"! {each.explanation}")
+        if each.difference:
+            out.text(f"The apply replaces this difference of {each.change_id}:")
+            out.patch(each.difference.split("\n")[:-1])
 
 
 def _count_actions(actions: Iterable[str]) -> str:

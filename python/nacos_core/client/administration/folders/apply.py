@@ -3,23 +3,23 @@
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple, cast
 
 import msgspec
 
 from nacos_core.client.administration import rollouts
-from nacos_core.client.administration.folders import checkout, line_ends, open_changes
+from nacos_core.client.administration.folders import checkout, line_ends, meetings, open_changes
 from nacos_core.client.administration.folders import drift as config_drift
 from nacos_core.client.administration.folders import plan as config_plan
 from nacos_core.client.administration.folders.describing import describe_plan
 from nacos_core.client.administration.folders.drift import Drift
 from nacos_core.client.administration.folders.line_ends import to_lf
+from nacos_core.client.administration.folders.meetings import Outlook
 from nacos_core.client.administration.folders.open_changes import OpenChange
 from nacos_core.client.administration.folders.plan import APPLY_PATH, Current, Plan, Step, query_of
 from nacos_core.client.administration.folders.values import ValueStep
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, ask, encode, name_override
 from nacos_core.client.administration.terms import Change, Confirm, Scope, Terms, submittable
 from nacos_core.client.answers import decode
@@ -34,6 +34,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
+from nacos_core.results.meetings import list_warnings
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 
 _NOT_ATOMIC: Final = (
@@ -66,6 +67,7 @@ class Run:
         """Ending a change needs no review, so those requests must not carry the terms."""
         self._root, self._scope = root, options
         self._group, self._prunes = options.get("group", ""), options.get("prune", False)
+        self._stops_on_drift = options.get("stop_on_drift", False) or bool(options.get("accept_drift", "").strip())
         self._message = read_message(self._remote.reason)
 
     async def plan(self) -> applies.Plan:
@@ -103,6 +105,12 @@ class Run:
         if is_recorded:
             await _record(server, drift.unconfirmed)
         query = {"folder": "true"} if is_recorded else {}
+        if (
+            self._stops_on_drift
+            and not self._remote.review
+            and not any(each.is_rollout for each in prepared.shown.meetings)
+        ):
+            query["keepBase"] = "true"  # the server then refuses to abort a rollout that has begun since the plan
         if repeated := prepared.with_effect("repeated"):
             return repeated[0].resume()
         if not found.has_changes:
@@ -125,7 +133,7 @@ class Run:
             remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
             raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
         applied = decode(answer, ApplySummary)
-        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}")
+        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}", prepared.shown.warnings)
 
     async def _compare(self, server: AnyServer) -> tuple[SeedFolder, Plan]:
         if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:
@@ -147,23 +155,26 @@ class Run:
     async def _prepare(self, terms: Terms | None) -> _Prepared:
         """Make the plan and find its mistakes. Only an apply has ``terms``."""
         server = await open_server(self._remote.admin)
-        opened = await open_changes.load(server)
+        loaded = await open_changes.load(server)
         folder, found = await self._compare(server)
-        opened = open_changes.compare(opened, found, folder, self._scope, terms)
+        opened = open_changes.compare(loaded, found, folder, self._scope, terms)
         self._check_group(found)
         reveals = self._scope.get("reveal", False)
         if reveals and found.is_atomic:  # the plan has the contents already, but the audit log must record this
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
+        outlook = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
         drift = await config_drift.find_drift(server, found, is_author=terms is not None)
+        drift = drift._replace(ended_ids=tuple(outlook.ended_ids))
         shown = describe_plan(found, drift, opened, is_revealed=reveals)
+        shown.meetings = outlook.meetings
 
         if self._scope.get("check", True):
             shown.errors, shown.warnings = await _check_contents(found)
         # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
-        shown.warnings += await _warn_of_server(server, found, opened)
+        shown.warnings += _warn_of_server(server, found, outlook, opened)
         shown.warnings += drift.list_warnings()
         return _Prepared(server, found, drift, opened, shown)
 
@@ -183,7 +194,7 @@ class Run:
         removed = [step.key for step in found.steps if step.new is None]
         yield from (f"{option('--prune', 'prune')} is refused: {why}" for why in checkout.find_doubts(folder, removed))
         accepted = self._scope.get("accept_drift", "").strip()
-        if drift.is_doubtful and (self._scope.get("stop_on_drift") or accepted) and accepted != drift.code:
+        if drift.is_doubtful and self._stops_on_drift and accepted != drift.code:
             yield self._explain_stop(drift, accepted)
 
     def _explain_stop(self, drift: Drift, accepted: str) -> str:
@@ -197,6 +208,10 @@ class Run:
         if group := self._scope.get("group"):  # an export would also replace and delete the files of other groups
             keep = f"export into another folder, and commit its files of the group {group}"
         undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
+        if drift.ended_ids and not drift.undone:
+            ids = ", ".join(drift.ended_ids)
+            keep = f"put the changes of {ids} into the folder and end it, or wait until it is done and export it"
+            return f"stopped ({why}). To keep them, {keep}. To give them up, {undo}"
         if drift.obstacle:
             return f"stopped ({why}): check the differences, then {undo}"
         return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
@@ -226,15 +241,13 @@ async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
     return errors, warnings
 
 
-async def _warn_of_server(server: AnyServer, found: Plan, opened: list[OpenChange]) -> list[str]:
-    """Name the gray releases that the plan concerns, and say if the server cannot apply it as a whole."""
-    warnings = []
-    if found.steps and server.is_own:
-        rolled = {key for each in opened if each.is_rolling for key in each.versions}  # the plan names their rollouts
-        warnings += await _find_releases(server, found, rolled)
+def _warn_of_server(server: AnyServer, found: Plan, outlook: Outlook, opened: list[OpenChange]) -> Iterator[str]:
+    """Name the meetings that the list of open changes lacks, and say if the server cannot apply a plan as a whole."""
+    listed = {each.id for each in opened}
+    yield from map(respell, list_warnings(each for each in outlook.meetings if each.id not in listed))
+    yield from outlook.warnings
     if not found.is_atomic:
-        warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
-    return warnings
+        yield f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})"
 
 
 def _gives_new_content(found: Plan) -> bool:
@@ -264,19 +277,6 @@ def _find_accidents(found: Plan) -> Iterator[str]:
     if count := found.other_line_ends_count:
         exact = option("--line-ends exact", "line_ends='exact'")
         yield f"the line ends of {count} of the files are converted: `{exact}` keeps them"
-
-
-async def _find_releases(server: AnyServer, found: Plan, rolled: set[Key]) -> list[str]:
-    with suppress(ServerRefused):
-        releases = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", {"namespaceId": "*"})
-        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases} - rolled
-        return [
-            f"{each.name} has a gray release, "
-            + ("which ends with the removal" if each.new is None else "whose clients keep its content")
-            for each in found.steps
-            if each.key in keys
-        ]
-    return []
 
 
 def _build_set(found: Plan) -> dict[str, Any]:

@@ -50,22 +50,25 @@ class Drift(NamedTuple):
     """The revisions on which folder and server agree, although no apply of this user has recorded that."""
     obstacle: str = ""
     """Why nothing is known."""
+    ended_ids: tuple[str, ...] = ()
+    """The rollouts and schedules that were made by hand, and that the apply ends or overwrites."""
 
     @property
     def is_doubtful(self) -> bool:
         """Whether the plan undoes a change, or may do so."""
-        return bool(self.undone or (self.obstacle and _list_steps(self.plan)))
+        return bool(self.undone or self.ended_ids or (self.obstacle and _list_steps(self.plan)))
 
     @property
     def code(self) -> str:
         """Names exactly these findings. It depends on no content, because it is shown in the logs of pipelines."""
         changes = [(each.key, each.action, each.found.changes) for each in self.undone]
         findings = changes, sorted(_list_steps(self.plan)) if self.obstacle else []
-        return hashlib.sha256(msgspec.json.encode(findings)).hexdigest()[:_CODE_CHARACTERS]
+        return hashlib.sha256(msgspec.json.encode((*findings, *sorted(self.ended_ids)))).hexdigest()[:_CODE_CHARACTERS]
 
     def list_warnings(self) -> Iterator[str]:
         """Yield a line for each finding."""
         yield from (each.explain() for each in self.undone)
+        yield from (f"the apply ends or overwrites {id}, which was made by hand" for id in self.ended_ids)
         if self.obstacle and self.is_doubtful:
             yield f"cannot tell whether this plan undoes changes that were made on the server: {self.obstacle}"
 

@@ -11,7 +11,7 @@ from nacos_core.client.administration import rollouts
 from nacos_core.client.administration.changes import Changes
 from nacos_core.client.administration.folders.plan import Current, Plan, Step
 from nacos_core.client.administration.folders.values import ValueStep
-from nacos_core.client.administration.notes import PENDING, describe_state, warn
+from nacos_core.client.administration.notes import PENDING, describe_state, respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.terms import Change, Scope, Terms
 from nacos_core.client.answers import decode
@@ -22,6 +22,7 @@ from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.results.applies import AffectedChange, Effect
 from nacos_core.results.changes import ChangePage, PlannedChange
+from nacos_core.results.meetings import Meeting
 from nacos_core.seeds.folder import SeedFolder
 
 
@@ -50,6 +51,9 @@ class OpenChange(PlannedChange):
     effect: Effect = "left"
     is_ended_by_author: bool = False
     """It belongs to another user, for whom its effect would be ``replaced``."""
+    meeting: Meeting | None = None
+    """Its fate, as the server has foreseen it."""
+    difference: str = ""
 
     @property
     def id(self) -> str:
@@ -79,9 +83,13 @@ class OpenChange(PlannedChange):
         """Return its part of a plan."""
         names = self.items[0].name + (f" and {len(self.items) - 1} more" if self.items[1:] else "")
         text = f"{self.id} ({names}) is {describe_state(self.change)}: {_EFFECTS[self.effect]}"
+        if self.meeting is not None and self.effect in ("left", "earlier"):
+            text = respell(self.meeting.text)
         if self.is_ended_by_author:  # a pipeline plans as another user than it applies
             text += f"; only an apply by {self.change.user or 'its author'} ends it"
-        return AffectedChange(**msgspec.structs.asdict(self.change), effect=self.effect, explanation=text)
+        return AffectedChange(
+            **msgspec.structs.asdict(self.change), effect=self.effect, explanation=text, difference=self.difference
+        )
 
 
 async def load(server: AnyServer) -> list[OpenChange]:

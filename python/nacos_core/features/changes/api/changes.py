@@ -245,8 +245,7 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     message = read_message(asked.message or read_terms(request).get("changeMessage"))
     undoing = Undoing(call, change, author_of(context, request, asked.author), message)
     if asked.is_dry_run:
-        await undoing.try_out()
-        return NewChange(None, None)
+        return NewChange(None, None, (await context.writes.foresee(await undoing.try_out(), request)).meetings)
     name = await undoing.make(plan)
     made = (await read_index(call)).find(name)
     return NewChange(name, name) if made is None else NewChange(made.id, made.record.released_id)

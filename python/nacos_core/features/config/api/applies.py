@@ -11,20 +11,21 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.namespaces import check_id
-from nacos_core.errors import CasMismatch, ConfigRefused, NacosCoreError
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError
 from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.apply_summaries import describe_apply
-from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items, rebase_apply
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
 from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.results.applies import ApplySummary
+from nacos_core.results.meetings import Forecast
 from nacos_core.results.rollouts import StartedChange
-from nacos_core.server.authorization import ANY, check, check_administrator, config_reader
+from nacos_core.server.authorization import ANY, Action, check, check_administrator, config_reader, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed, flag, optional_flag
@@ -110,7 +111,36 @@ class Apply(Parameters):
 )
 async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
     """Publish and remove configurations all or nothing, unless one has changed since the caller read it."""
-    return await apply_checked(call, await _build_apply(call, asked, await _read_set(call, asked, ChangeSet)))
+    command = await _build_apply(call, asked, await _read_set(call, asked, ChangeSet))
+    return await apply_checked(call, await prepare_apply(call, command))
+
+
+class ForeseenApply(Apply):
+    has_steps: bool = flag("inSteps", "The changes would be rolled out.")
+    is_checked: bool = flag("check", "Also raise the other refusals of the apply, if the user may make it.")
+
+
+@endpoint(
+    POST("/nacos/v3/admin/change/forecast", "/nacos/v3/console/change/forecast"), access="permission", response=Forecast
+)
+async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
+    """Return what an apply would do to the open changes, and write nothing. It needs only the right `r`.
+
+    The revisions are ignored. With the parameters of a review or a time, the answer is that for such an apply.
+    """
+    context, request = call.context, call.request
+    await context.writes.confirm()
+    command = await _build_apply(call, asked, await _read_set(call, asked, ChangeSet), right="r")
+    command.check_limits()
+    await context.background.for_each(command.edits(), lambda each: check(context, request, "r", "config", each.key))
+    command = rebase_apply(context.state, command)
+    forecast = await context.writes.foresee(command, request, RolloutPlan() if asked.has_steps else None)
+    if asked.is_checked and forecast.refusal:
+        raise CommandRefused(forecast.refusal)
+    may_write = not command.values and all(may(context, request, "w", "config", each.key) for each in command.edits())
+    if asked.is_checked and may_write and not forecast.is_unchanged:
+        await context.writes.check([await prepare_apply(call, command)], request)
+    return forecast
 
 
 class ApplyInSteps(Apply):
@@ -127,7 +157,9 @@ async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
     wanted = await _read_set(call, asked, PlannedChangeSet)
     warnings: list[str] = []
-    number = await _write(call, await _build_apply(call, asked, wanted), wanted.plan, warnings)
+    number = await _write(
+        call, await prepare_apply(call, await _build_apply(call, asked, wanted)), wanted.plan, warnings
+    )
     return StartedChange(call.context.state[ChangeStore].find_id(f"rollout-{number}"), number, warnings)
 
 
@@ -138,7 +170,7 @@ async def _read_set(call: Call, asked: Apply, kind: type[AnySet]) -> AnySet:
         raise RequestError(400, VALIDATION, f"the body is not a set of changes in JSON: {error}") from None
 
 
-async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet) -> ApplyChanges:
+async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet, right: Action = "w") -> ApplyChanges:
     context, request = call.context, call.request
     command = ApplyChanges(
         changes=[],
@@ -194,12 +226,10 @@ async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet) -> ApplyChan
     values: list[ValueChange] = []
     if wanted.values:
         await context.writes.confirm()  # a change keeps what it omits
-        await context.background.for_each(wanted.values, lambda each: values.append(build_change(call, each)))
+        await context.background.for_each(wanted.values, lambda each: values.append(build_change(call, each, right)))
     if asked.is_of_folder and records_folders(context.state, context.cluster.founding_version):
-        command = ApplyFolder(**msgspec.structs.asdict(command), values=values)
-    else:
-        command = add_values(command, values)
-    return await prepare_apply(call, command)
+        return ApplyFolder(**msgspec.structs.asdict(command), values=values)
+    return add_values(command, values)
 
 
 async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:

@@ -2,12 +2,12 @@
 
 from typing import TYPE_CHECKING
 
-from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import ViewedConfig, may_read, show
-from nacos_core.results.config import FormalChange, GrayRelease, GrayVersion
+from nacos_core.features.config.releases import find_formal_change
+from nacos_core.results.config import GrayRelease, GrayVersion
 from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
@@ -22,33 +22,13 @@ async def list_gray_versions(call: Call, asked: ViewedConfig) -> list[GrayVersio
     """Return the gray releases of a configuration with their contents, those with the highest priority first."""
     found = []
     for each, change in [
-        (it, find_formal_change(call, asked.key, it)) for it in call.context.hub.configs.grays(*asked.key)
+        (it, find_formal_change(call.context.hub.configs, asked.key, it))
+        for it in call.context.hub.configs.grays(*asked.key)
     ]:
         _, version = await show(call, asked.key, asked.secrets, None, each.config, f"release {each.name}")
         assert version is not None, "a release has a content"
         found.append(GrayVersion(_describe(call, asked.key, each), version, change))
     return found
-
-
-def find_formal_change(call: Call, key: Key, release: "GrayView") -> FormalChange | None:
-    """Return the last change of the formal content if it differs from that at the start of a release."""
-    configs = call.context.hub.configs
-    formal = configs.get(*key)
-    current_md5 = first_md5 = "" if formal is None else formal.md5
-    if current_md5 == release.config.md5:
-        return None
-    last = None
-    for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
-        if event.gray is None:
-            first_md5 = "" if event.operation == "I" else event.config.md5
-            if last is None and first_md5 != current_md5:
-                last = FormalChange(event.stamped_ms, event.source_user)
-        elif event.gray[0] == release.name and event.operation == "I":
-            return None if first_md5 == current_md5 else last
-    # The history has lost the start of the release, so only the times remain. Equal ones leave the order open.
-    if formal is None or formal.last_modified_ms < release.config.created_ms:
-        return last
-    return last or FormalChange(formal.last_modified_ms, formal.source_user)
 
 
 class FindGrayReleases(Parameters):

@@ -4,8 +4,6 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.gray_terms import BETA, parse_name, rule_text
-from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.api.console_gray import find_formal_change
 from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, OneConfig
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.api.search import describe
@@ -150,10 +148,6 @@ def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
     context, request = call.context, call.request
     if asked.cas_md5:
         check(context, request, "r", "config", asked.key)  # the result confirms or refutes a guess of the content
-    if request.parameters.get("keepBase", "").lower() == "true":
-        release = find_release(context.hub.configs, asked.key, asked.name)
-        if release is not None and find_formal_change(call, asked.key, release):
-            raise ConfigRefused("the formal version has changed during the release, and a promotion would undo that")
     command = PromoteGray(
         *asked.key,
         name=asked.name,

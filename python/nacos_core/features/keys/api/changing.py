@@ -107,11 +107,20 @@ class _Change:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
         answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(edited.warnings))
-        if edited.content.encode() == start.version.content:
-            return answer
         command = self._build_command(start, start.version, edited.content)
         try:
-            await (self._check(command, answer) if self._is_dry_run else self._write(command, start, answer))
+            forecast = await self._context.writes.foresee(
+                command, self._call.request, self._wanted.plan, self._merge_edits(start)
+            )
+            if self._find_start() != start:
+                return None
+            if forecast.refusal and self._is_dry_run:
+                raise CommandRefused(forecast.refusal)
+            if forecast.is_unchanged or self._is_dry_run:
+                answer.meetings = forecast.meetings
+                answer.warnings += forecast.warnings
+            if not forecast.is_unchanged:
+                await (self._check(command, answer) if self._is_dry_run else self._write(command, start, answer))
         except Submitted as submitted:
             raise submitted.with_warnings(edited.warnings) from None
         except (CommandRefused, ConfigRefused) as error:
@@ -138,12 +147,14 @@ class _Change:
 
     def _build_command(self, start: Start, version: Version, content: str) -> PublishConfig | ApplyChanges:
         is_template = "values" in version.fields
+        # A content that its request has already is saved again on the base of that request.
+        seen = start.base if start.base and content.encode() == version.content else version
         publication = self._context.own(ConfigCommands).build_publish(
             *self._config,
             content,
             version.fields["type"] if is_template else None,  # a template is filled in for the type of its command
             {"values": IS_TEMPLATE if is_template else ""},
-            cas_md5=md5(version.content) if self._later else "",
+            cas_md5=md5(seen.content) if self._later else "",
             source_user=self._author,
             source_ip=self._call.request.client_ip,
         )

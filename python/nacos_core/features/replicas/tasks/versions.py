@@ -69,6 +69,8 @@ class Versions:
     def admit(self, write: Write) -> bool:
         """Give a write its log entry. This is the step of the stage ``version``."""
         command = write.command if write.label is None else write.label(write.command)
+        if write.guard is not None:  # outermost, so that older members lack only the guard
+            command = write.guard(command)
         write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
         return True
 

@@ -1,6 +1,7 @@
 """Finds the bases of a write, and refuses a direct one that would revert a rollout (``bases``)."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core._core import HttpRequest
@@ -8,8 +9,8 @@ from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.bases import Base, check_rollouts, list_bases
+from nacos_core.features.review.commands.guarded import Guarded
 from nacos_core.features.review.merging import check_conditions
-from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
@@ -44,17 +45,18 @@ class BaseGuard:
 
     def __init__(self, context: "Context") -> None:
         self._state, self._background = context.state, context.background
-        self._rollouts = context.state[Rollouts]
 
     def check(self, write: "Write") -> bool:
-        """Raise ``CommandRefused`` if a computed write would abort a rollout."""
-        if self._rollouts.active and (bases := find_bases(write)):
+        """Raise ``CommandRefused`` if a computed write would abort a rollout, and let the members check that again."""
+        if keys := tuple(each.key for each in find_bases(write)):
             command = write.command.unwrap()
             if check_conditions(self._state, command) is None:  # otherwise it gets the refusal that clients know
-                check_rollouts(self._state, [command], [each.key for each in bases])
+                check_rollouts(self._state, [command], keys)
+            seen = () if write.seen_md5 is None else (Base(keys[0], write.seen_md5),)
+            write.guard = partial(Guarded, computed_keys=keys, seen=seen)
         return True
 
     async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
         """See ``Step.check_all``."""
-        if self._rollouts.active and not (request is not None and wants_review(request)):
+        if not (request is not None and wants_review(request)):
             await self._background.for_each(writes, self.check)

@@ -1,15 +1,22 @@
-"""Makes the ``casMd5`` of an operator stricter than that of Nacos, which suits any configuration that is absent."""
+"""The conditions of an operator that a command cannot carry. ``Guarded`` checks them again in the log.
+
+The ``casMd5`` of Nacos suits any absent configuration, and that of a promotion says nothing of the formal version.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core._core import HttpRequest
 from nacos_core.common.names import KEEP_BASE_HEADER, Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
-from nacos_core.errors import CasMismatch
+from nacos_core.errors import CasMismatch, ConfigRefused
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.gray_commands import PromoteGray
+from nacos_core.features.config.releases import find_formal_change, find_release
 from nacos_core.features.review.api.base_guard import find_bases
+from nacos_core.features.review.commands.guarded import PROMOTION_UNDOES
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.server.review_terms import wants_review
 
@@ -28,6 +35,8 @@ class StrictConditions:
     def check(self, write: "Write") -> bool:
         """Raise ``CasMismatch`` if the content from which a write was computed has been removed."""
         request = write.request
+        if isinstance(write.command, PromoteGray) and isinstance(request, HttpRequest):
+            self._check_promotion(write, write.command, request)
         if request is None or KEEP_BASE_HEADER not in request.headers:
             return True
         for base in find_bases(write):
@@ -36,7 +45,16 @@ class StrictConditions:
                 raise refusal
         if isinstance(write.command, PublishConfig) and write.command.cas_md5 not in ("", NO_CONTENT_MD5):
             self._explain_mismatch(write, write.command.key)
+            if self._configs.md5(*write.command.key):
+                write.seen_md5 = write.command.cas_md5
         return True
+
+    def _check_promotion(self, write: "Write", promotion: PromoteGray, request: HttpRequest) -> None:
+        release = find_release(self._configs, promotion.key, promotion.name)
+        if request.parameters.get("keepBase", "").lower() == "true":
+            if release is not None and find_formal_change(self._configs, promotion.key, release):
+                raise ConfigRefused(PROMOTION_UNDOES)
+            write.seen_md5 = self._configs.md5(*promotion.key)
 
     async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
         """See ``Step.check_all``. Only a write in steps has a condition, and it is one command."""

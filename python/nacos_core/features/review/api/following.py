@@ -7,7 +7,6 @@ a ``RebaseRequest`` has brought its new content, or the finding that it is outda
 import logging
 import math
 from collections.abc import Callable, Container
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -15,11 +14,11 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused, NacosCoreError
-from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.versions import Version, to_stored
 from nacos_core.features.review.commands.following import RebaseRequest
 from nacos_core.features.review.conflicts import refuse_conflict
 from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.meetings import Doubt
 from nacos_core.features.review.state import Behind, Keyed, Request, Reviews
 from nacos_core.formats.keys.messages import CompareKeys, Differing, EditedKeys, RepeatEdits
 from nacos_core.replication.commands import md5
@@ -27,7 +26,6 @@ from nacos_core.server.key_reader import KeyReader, asking
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
-    from nacos_core.server.receipts import Draft
 
 FOLLOW_CHECK_SECONDS: Final = 60.0
 """Longest sleep while a request for keys exists. A new leader and the end of a rollout do not wake the task."""
@@ -75,20 +73,26 @@ class KeyFollower:
                 with asking():  # the validation of the new content has a process too
                     await self._rebase(request, behind, is_due=is_due)
 
-    async def follow_write(self, draft: "Draft") -> list[str]:
-        """Follow a write before its receipt names the changes that it has outdated. See ``Step.warn``."""
-        if self._reviews.list_keyed():
-            with trio.move_on_after(draft.wait_seconds), suppress(NacosCoreError):
-                await self.follow({each.key for each in draft.commands if isinstance(each, ConfigEdit)})
-        return []
+    async def holds(self, doubt: Doubt) -> bool:
+        """Return whether the edits of a request could follow a write, without storing anything."""
+        if doubt.behind is None:
+            return not await self._differs(doubt.keyed, *doubt.versions)
+        try:
+            await self._repeat(doubt.behind)
+        except ConfigRefused:
+            return False
+        return True
+
+    async def _repeat(self, behind: Behind) -> EditedKeys:
+        before, after, base = map(to_stored, (behind.before, behind.after, behind.base))
+        question = RepeatEdits(behind.keyed.key[2], frozenset(), before, after, behind.keyed.edits, base)
+        return await self._context.own(KeyReader).ask(question, EditedKeys)
 
     async def _rebase(self, request: Request, behind: Behind, *, is_due: bool) -> None:
         key, proposer = behind.keyed.key, self._context.writes.proposer("client")
         outdating = RebaseRequest(request.id, request.revision, key, md5(behind.base.content), is_due, content=None)
-        before, after, base = map(to_stored, (behind.before, behind.after, behind.base))
-        question = RepeatEdits(key[2], frozenset(), before, after, behind.keyed.edits, base)
         try:
-            edited = await self._context.own(KeyReader).ask(question, EditedKeys)
+            edited = await self._repeat(behind)
             await proposer.apply(replace(outdating, content=edited.content.encode()))
         except (ConfigRefused, CommandRefused):  # also if the new content does not pass its schema
             await proposer.apply(outdating)

@@ -3,16 +3,16 @@
 ``Reviews`` checks the protections again when a command is applied. Only a ``Permit`` of this gate passes that check.
 """
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.rules import read_message
-from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded, read_refusal
+from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
@@ -27,16 +27,17 @@ from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.api.forecasts import Forecaster
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces
-from nacos_core.features.review.bases import Base, check_bases, without_planned_md5
-from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest
+from nacos_core.features.review.bases import Base, without_planned_md5
+from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest, find_own
 from nacos_core.features.review.commands.protections import Override, Permit
-from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
-from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX, check_conditions
+from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, permission_key
+from nacos_core.features.review.meetings import changes_nothing
+from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX
 from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys
 from nacos_core.features.review.state import (
     BASES_VERSION,
-    PENDING,
     RESOURCES_VERSION,
     Keyed,
     Protection,
@@ -49,13 +50,16 @@ from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import MembersTooOld, VersionState, explain_unfinished
+from nacos_core.results.meetings import Forecast, Meeting, list_warnings
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
+from nacos_core.server.receipts import shorten
 from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_number, read_terms, wants_review
 from nacos_core.server.writes import PlainWrites, Write
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
+    from nacos_core.results.reviews import Stage
     from nacos_core.server.context import Context, Request
 
 REQUEST_BYTES_MAX: Final = 16 * 1024 * 1024
@@ -181,10 +185,13 @@ class ReviewGate:
                 {it.key for each in commands for it in find_plain(context.state, each)}
             )
         changes = await self._select_changes(request, wish, commands)
+        kept = set(map(id, changes))
+        forecast = await self.foresee(request, [each for each in writes if id(each.command) in kept] or writes[:1])
+        if forecast.is_unchanged and not wish.id:  # an existing request may still get another message or stage
+            raise NothingChanges(_explain_nothing(forecast))
         bases: list[Base] = []
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
-        self._foresee(wish.id, wish.user, wish.at_ms, changes or commands[:1], bases)
-        keyed = tuple(Keyed(find_bases(each)[0].key, each.key_edits) for each in writes if each.key_edits)
+        keyed = _list_keyed(writes)
         await self._check_later(wish, changes, keyed)
         saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases, keyed))
         assert isinstance(saved, int), "refusals are raised"
@@ -196,7 +203,7 @@ class ReviewGate:
             warnings.append(f"a change of another key will outdate it, because {explain_unfinished(BASES_VERSION)}")
         for each in changes:
             warnings += warn_of_namespaces(context.state, each)
-        return self._build_answer(saved, wish.stage, warnings)
+        return self._build_answer(saved, wish.stage, forecast.meetings, warnings)
 
     async def _select_changes(self, request: "Request", wish: _Wish, commands: list[Command]) -> list[Command]:
         """Return the commands that the request gets, after checking the rights of the user and the limits."""
@@ -205,7 +212,9 @@ class ReviewGate:
 
         def add(command: Command) -> None:
             _check_reviewable(context, request, command)
-            if wish.id or not _changes_nothing(context, command, planned):  # it may replace an edit of its request
+            # It may replace an edit of its request, or take back that of a planned change.
+            is_needed = wish.id or not isinstance(command, ConfigEdit) or command.key in planned
+            if is_needed or not changes_nothing(context.state, command):
                 changes.append(command)
 
         await check_references(context, request, commands)  # again: this member may have lacked a change of a value
@@ -219,7 +228,7 @@ class ReviewGate:
             raise ConfigRefused(f"a request has at most {limits}: split the change")
         return changes
 
-    def _build_answer(self, id: int, stage: str, warnings: list[str]) -> Submitted:
+    def _build_answer(self, id: int, stage: str, meetings: list[Meeting], warnings: list[str]) -> Submitted:
         change_id = self._context.state[ChangeStore].find_id(f"request-{id}")
         # Scripts of earlier versions read the number of a request from the start of the text.
         if stage == "draft":
@@ -228,32 +237,24 @@ class ReviewGate:
             news = f"{change_id} is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
         else:
             news = f"request {id} waits for a second person: nacos-core changes show {change_id}"
-        of_releases = self._warn_of_releases(id)
-        notes = "".join(f" ({text})" for text in (*of_releases, *self._describe_time(id), *warnings))
-        return Submitted(id, stage, change_id, news + notes, warnings=[*of_releases, *warnings])
+        saved, warnings = self._reviews.get(id), shorten([*list_warnings(meetings), *warnings])
+        notes = "".join(f" ({text})" for text in (*_describe_time(saved.at_ms if saved else 0, meetings), *warnings))
+        return Submitted(id, stage, change_id, news + notes, warnings, meetings)
 
-    def _foresee(self, id: int, user: str, at_ms: int | None, commands: list[Command], bases: list[Base]) -> None:
-        """Refuse commands that would revert another change, or that change nothing.
+    async def foresee(self, request: "Request", writes: Sequence[Write]) -> Forecast:
+        """See ``Step.foresee``."""
+        later = (
+            self._find_later(_read_wish(self._context, request), _list_keyed(writes)) if wants_review(request) else None
+        )
+        return await self._context.own(Forecaster).foresee(request, writes, later)
 
-        The members check the bases again when they store the request, but only once the upgrade is finished.
-        """
-        state = self._context.state
-        request = self._reviews.get(id) if id else StoredRequest(self._reviews.last_id + 1, user, "", 0)
-        if request is None or request.author != user or request.stage not in PENDING:
-            return  # the members refuse that
-        if at_ms is not None:
-            request = msgspec.structs.replace(request, at_ms=at_ms)
-        if refusal := check_bases(state, request, commands, bases):
-            raise read_refusal(refusal.kind, refusal.text)
-        if id or any(isinstance(each, ChangeResource) or check_conditions(state, each) for each in commands):
-            return
-        edits = self._reviews.project(request, commands)[1]
-        if any(each.has_effect for each in edits):
-            return
-        plan = self._reviews.find_plan(msgspec.structs.replace(request, edits=edits))
-        if earlier := [state[ChangeStore].find_id(plan[each.key].name) for each in edits if each.key in plan]:
-            raise NothingChanges(f"{NOTHING_TO_REVIEW} after {earlier[0]}. If that is cancelled, repeat this write")
-        raise NothingChanges(NOTHING_TO_REVIEW)
+    def _find_later(self, wish: _Wish, keyed: tuple[Keyed, ...]) -> StoredRequest:
+        """Return the request that is to get a write, with its new time. Raise ``CommandRefused`` as the members do."""
+        now_ms, stage = self._context.log_clock.agreed_ms(), cast("Stage", wish.stage)
+        request = StoredRequest(self._reviews.last_id + 1, wish.user, "", now_ms, now_ms, stage=stage, keyed=keyed)
+        if wish.id:
+            request = find_own(self._context.state, wish.id, wish.user)
+        return request if wish.at_ms is None else msgspec.structs.replace(request, at_ms=wish.at_ms)
 
     async def _check_later(self, wish: _Wish, changes: list[Command], keyed: tuple[Keyed, ...]) -> None:
         """Refuse whole contents that would outdate a later change of keys."""
@@ -272,23 +273,20 @@ class ReviewGate:
         names |= {edit.key: each.name for each in others for edit in each.edits if edit.action != "value.fill"}
         return {key: find_id(name) for key, name in names.items()}
 
-    def _describe_time(self, id: int) -> list[str]:
-        if (saved := self._reviews.get(id)) is None or not saved.at_ms:
-            return []
-        keys, plan = list_used_keys(saved.edits), self._reviews.find_plan(saved)
-        earlier = dict.fromkeys(self._context.state[ChangeStore].find_id(plan[key].name) for key in plan if key in keys)
-        return [f"due at {timestamp(saved.at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")]
 
-    def _warn_of_releases(self, id: int) -> list[str]:
-        saved = self._reviews.get(id)
-        if saved is None:
-            return []
-        edits = [each for each in saved.edits if each.action != "remove"]  # a removal ends the releases
-        count = sum(map(len, find_running(self._context.hub.configs, edits)))
-        if not count:
-            return []
-        releases = "1 gray release" if count == 1 else f"{count} gray releases"
-        return [f"the clients of {releases} will not get the change"]
+def _list_keyed(writes: Sequence[Write]) -> tuple[Keyed, ...]:
+    return tuple(Keyed(find_bases(each)[0].key, each.key_edits) for each in writes if each.key_edits)
+
+
+def _explain_nothing(forecast: Forecast) -> str:
+    if earlier := [each.id for each in forecast.meetings if each.effect == "builds-on"]:
+        return f"{NOTHING_TO_REVIEW} after {earlier[-1]}. If that is cancelled, repeat this write"
+    return ". ".join((NOTHING_TO_REVIEW, *forecast.warnings))
+
+
+def _describe_time(at_ms: int, meetings: list[Meeting]) -> list[str]:
+    earlier = [each.id for each in meetings if each.effect in ("builds-on", "overwrites")]
+    return [f"due at {timestamp(at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")] if at_ms else []
 
 
 def _read_wish(context: "Context", request: "Request") -> _Wish:
@@ -320,13 +318,6 @@ def _check_reviewable(context: "Context", request: "Request", command: Command) 
     for part in parts:  # the author is shown the difference, and whether there is one
         if not isinstance(part, Refill):
             check(context, request, "r", "config", part.key)
-
-
-def _changes_nothing(context: "Context", command: Command, planned: Container[Key]) -> bool:
-    """Return whether a plain edit leaves its configuration as it is. After a planned change it may not."""
-    if not isinstance(command, ConfigEdit) or command.key in planned:
-        return False
-    return find_edits(context.state, [command])[0].is_empty
 
 
 def _build_saving(

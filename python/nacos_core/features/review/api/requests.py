@@ -1,6 +1,5 @@
 """Endpoints that show and decide requests (reference/review.md). The routes that write configurations open them."""
 
-from functools import partial
 from typing import TYPE_CHECKING, Final, get_args
 
 import msgspec
@@ -23,10 +22,10 @@ from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.planned import settle
 from nacos_core.features.review.state import PENDING, Request, Reviews
 from nacos_core.features.review.used_values import show_values
-from nacos_core.features.review.visibility import Viewer, find_own_edits
+from nacos_core.features.review.visibility import Viewer, build_viewer, find_own_edits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.results.reviews import ReviewRequest, ShownRequest, Stage
-from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
+from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
@@ -310,8 +309,7 @@ def _is_administrator(call: Call) -> bool:
 
 
 def _viewer(call: Call) -> Viewer:
-    context, request = call.context, call.request
-    return Viewer(request.user, partial(may, context, request), _is_administrator(call), may_read_all(context, request))
+    return build_viewer(call.context, call.request)
 
 
 def _may_all(call: Call, request: Request, *actions: "Right") -> bool:

@@ -83,7 +83,7 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
 
     def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:
         if self.id:
-            return _find_own(state, self.id, self.user)
+            return find_own(state, self.id, self.user)
         return Request(state[Reviews].last_id + 1, self.user, find_person(state, self.user), now_ms)
 
 
@@ -140,7 +140,7 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         return Growth(self.growth_by_size().bytes_count + renewed_bytes)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        old = _find_own(state, self.id, self.user)
+        old = find_own(state, self.id, self.user)
         check_revision(state, old, self.revision)
         commands, edits = state[Reviews].decode(old), old.edits
         if self.renews:
@@ -192,7 +192,7 @@ class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
         return f"request {self.change.id}", f"time {self.change.at_ms}"
 
 
-def _find_own(state: "StateMachine", id: int, user: str) -> Request:
+def find_own(state: "StateMachine", id: int, user: str) -> Request:
     request = state[Reviews].get(id)
     if request is None or (request.author, request.person) != (user, find_person(state, user)):
         raise CommandRefused(f"{user} has no request {id}: only its author changes a request")

@@ -8,13 +8,10 @@ from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import NothingChanges
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import RemoveConfig
-from nacos_core.features.config.versions import predict_publication, read_version
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.staging import build_releases
 from nacos_core.features.rollouts.tasks.forecast import foresee
 from nacos_core.features.rollouts.tasks.probes import check_reach
-from nacos_core.features.values.state import Values
 from nacos_core.server.context import Context
 from nacos_core.server.review_terms import read_terms, wants_review
 from nacos_core.server.writes import Write
@@ -37,28 +34,15 @@ async def start_planned(context: Context, writes: Sequence[Write]) -> None:
             command = StartChangeRollout(apply, *await read_plan(context, write.plan), apply.message)
             assert write.request is not None, "only requests pass this stage"
             is_later = bool(read_terms(write.request).get("reviewAt"))
-            if not is_later and _changes_nothing(context, apply):
-                raise NothingChanges(f"{NOTHING_TO_ROLL_OUT}: everything is as this change would leave it")
+            if not is_later and (forecast := await context.writes.foresee(apply, write.request)).is_unchanged:
+                why = f"{NOTHING_TO_ROLL_OUT}: everything is as this change would leave it"
+                raise NothingChanges(". ".join((why, *forecast.warnings)))
             if wants_review(write.request) and not is_later:
                 command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal
             keys = _list_keys(context, apply, is_later=is_later)
             removed = [each.command.key for each in apply.changes if each.operation == "D"]
             write.warnings += tuple(await foresee(context, write.request, keys, removed, command.steps[0]))
             write.command = command
-
-
-def _changes_nothing(context: Context, apply: ApplyChanges) -> bool:
-    """Return whether an apply has no effect. One of a secret always has: nobody may test a guess."""
-    values, configs = context.state[Values], context.hub.configs
-    for change in apply.values:
-        old = values.get(change.reference)
-        if old is None or change.concerns_users(values) or change.shared_with != old.current.shared_with:
-            return False
-    for edit in apply.edits():
-        present = read_version(configs.get(*edit.key))
-        if present != (None if isinstance(edit, RemoveConfig) else predict_publication(present, edit)):
-            return False
-    return not apply.new_namespaces
 
 
 def _list_keys(context: Context, apply: ApplyChanges, *, is_later: bool) -> list[Key]:

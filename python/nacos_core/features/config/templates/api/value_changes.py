@@ -41,8 +41,8 @@ def check_right(call: Call, action: Action, namespace: str, name: str) -> None:
     check(call.context, call.request, action, "value", (namespace, ANY, name))
 
 
-def build_change(call: Call, wanted: WantedValue) -> ValueChange:
-    """Return the change of a value that the user may write.
+def build_change(call: Call, wanted: WantedValue, right: Action = "w") -> ValueChange:
+    """Return the change of a value on which the user has a right.
 
     Raises:
         ConfigRefused, ParameterRefused: a name is invalid, the text is too long, or a mask would replace a secret.
@@ -50,7 +50,7 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
     namespace = namespace_of(wanted.namespace_id)
     check_key(namespace, "", "")
     check_name(wanted.name)
-    check_right(call, "w", namespace, wanted.name)
+    check_right(call, right, namespace, wanted.name)
     old = call.context.state[Values].get(reference_of(namespace, wanted.name))
     change = ValueChange(
         namespace,

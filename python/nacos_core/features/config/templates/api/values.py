@@ -164,14 +164,7 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
         shared_with=shared_with,
         restore=asked.restored,
     )
-    change = build_change(call, wanted)
-    # Whether a secret has changed is never told: that would confirm a guess.
-    # Until the time of a scheduled change, another one may change the value.
-    if old is not None and not change.is_secret and not read_terms(call.request).get("reviewAt"):
-        current = old.current
-        if (change.text, change.shared_with, change.base) == (current.text, current.shared_with, current.revision):
-            return ChangedValue(None, *await _find_users(call, change.reference))
-    return await _change(call, asked, change)
+    return await _change(call, asked, build_change(call, wanted))
 
 
 @endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
@@ -198,11 +191,14 @@ def _choose_text(asked: SetValue, old: Value | None) -> str | msgspec.UnsetType:
 async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
     command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
     users, users_count = await _find_users(call, change.reference)
+    forecast = await call.context.writes.foresee(command, call.request)
+    if forecast.is_unchanged and not read_terms(call.request).get("reviewAt"):  # review refuses such a schedule
+        return ChangedValue(None, users, users_count, meetings=forecast.meetings, is_unchanged=asked.is_dry_run)
     warnings = await call.context.own(PlaceGuard).inspect([command], is_forced=asks_for_force(call.request))
     warnings += warn_of_namespaces(call.context.state, command)
     if asked.is_dry_run:
         await call.context.writes.check([command])
-        return ChangedValue(None, users, users_count, warnings)
+        return ChangedValue(None, users, users_count, warnings, meetings=forecast.meetings)
     applied = await apply_checked(call, command)
     return ChangedValue(applied.id, users, users_count, warnings, applied.change_id)
 

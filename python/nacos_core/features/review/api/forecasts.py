@@ -1,0 +1,82 @@
+"""Runs ``meetings.foresee`` for a request: before its write, and for its receipt."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+from weakref import WeakKeyDictionary
+
+import trio
+
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.config.gray_commands import WithGray
+from nacos_core.features.review.api.base_guard import find_bases
+from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.meetings import Intent, foresee
+from nacos_core.features.review.state import Request as StoredRequest
+from nacos_core.features.review.survey import Items, Survey
+from nacos_core.features.review.visibility import build_viewer
+from nacos_core.features.review.wording import word
+from nacos_core.features.rollouts.commands import StartChangeRollout
+from nacos_core.results.meetings import Forecast, list_warnings
+from nacos_core.server.receipts import WAIT_SECONDS
+
+if TYPE_CHECKING:
+    from nacos_core.features.review.bases import Base
+    from nacos_core.server.context import Context, Request
+    from nacos_core.server.receipts import Draft
+    from nacos_core.server.writes import Write
+
+
+class Forecaster:
+    """Tells the sender of a write which open changes it meets."""
+
+    def __init__(self, context: "Context") -> None:
+        self._context, self._state = context, context.state
+        self._watched = WeakKeyDictionary["Draft", tuple[Items, Survey]]()
+
+    async def foresee(self, request: "Request", writes: Sequence["Write"], later: StoredRequest | None) -> Forecast:
+        """Return what writes would do now, or as a part of the request ``later``. Raise as ``meetings.foresee``."""
+        items, bases = Items(), list["Base"]()
+
+        def add(write: "Write") -> None:
+            items.add(self._state, write.command)
+            items.has_steps |= write.plan is not None
+            bases.extend(find_bases(write))
+
+        await self._context.background.for_each(writes, add)
+        return await self._tell(request, Intent(items, [each.command for each in writes], bases, later), WAIT_SECONDS)
+
+    def watch(self, write: "Write") -> bool:
+        """Note how the open changes stand before a write that gets a receipt. This is a step of that stage."""
+        if (draft := self._context.writes.receipts.find(write.request)) is not None:
+            if draft not in self._watched:
+                self._watched[draft] = Items(), Survey(self._state)
+            items, before = self._watched[draft]
+            before.add(items.add(self._state, write.command))
+            items.is_indirect |= write.label is not None
+        return True
+
+    async def warn(self, draft: "Draft") -> list[str]:
+        """Give a receipt its meetings. See ``Step.warn``."""
+        items, before = self._watched.pop(draft)
+        coming = [each for each in draft.commands if isinstance(each, WithGray | StartChangeRollout)]
+        if "scheduled" in draft.changes.values():  # an approval that writes nothing yet
+            items.written.clear()
+            coming.clear()
+        with trio.move_on_after(draft.wait_seconds), suppress(NacosCoreError):
+            await self._context.own(KeyFollower).follow(items.keys)
+        intent = Intent(items, coming, before=before, was_unchanged=not draft.changes)
+        forecast = await self._tell(draft.request, intent, draft.wait_seconds / 2)
+        draft.meetings = [each for each in forecast.meetings if each.id not in draft.changes]
+        return list_warnings(draft.meetings)
+
+    async def _tell(self, request: "Request", intent: Intent, wait_seconds: float) -> Forecast:
+        found, verdicts = foresee(self._state, intent), dict[int, bool]()
+        with trio.move_on_after(wait_seconds), suppress(NacosCoreError):  # the others stay "may-outdate"
+            for each in found.doubts:
+                holds = await self._context.own(KeyFollower).holds(each)
+                verdicts[each.request_id] = holds and verdicts.get(each.request_id, True)
+        if verdicts:
+            found = foresee(self._state, intent, verdicts)
+        viewer = build_viewer(self._context, request)
+        return Forecast(found.is_unchanged, word(self._state, viewer, intent.items, found.met), found.refusal)

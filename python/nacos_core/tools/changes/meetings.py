@@ -1,0 +1,28 @@
+"""Shows a person the open changes that a write has met. The client has printed the harmful ones as warnings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from nacos_core.tools.shared.questions import should_ask
+
+if TYPE_CHECKING:
+    from nacos_core import BlockingClient
+    from nacos_core.client.administration.terms import Change
+    from nacos_core.tools.shared.printer import Printer
+
+
+def report_meetings(out: Printer, client: BlockingClient, change: Change[object]) -> None:
+    """Name the harmless meetings. If a write sets back what is being rolled out, offer to abort that rollout."""
+    for each in change.meetings:
+        if each.is_harmless:
+            out.hint(each.text)
+    options = click.get_current_context().params
+    if change.state != "unchanged" or options.get("dry_run") or not should_ask(out, options.get("yes", False)):
+        return
+    for each in change.meetings:
+        if each.is_rollout and each.effect == "overtaken-by" and out.ask(f"Abort {each.id}, with all its items?"):
+            client.changes.abort(each.id)
+            out.hint(f"Aborted {each.id}. Its clients return to the formal version.")
