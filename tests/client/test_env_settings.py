@@ -6,9 +6,10 @@ from datetime import timedelta
 from typing import Annotated
 
 import pydantic
+import pydantic_settings
 import pytest
 from dotenv import dotenv_values
-from pydantic_settings import BaseSettings, NoDecode, SettingsConfigDict
+from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from nacos_core.client import documents
 from nacos_core.integrations.pydantic import ConfigSource
@@ -78,6 +79,15 @@ class Database(pydantic.BaseModel):
     pool_size: int = 1
 
 
+NoDecode = getattr(pydantic_settings, "NoDecode", None)
+OF_NEWER_VERSIONS = [
+    ({}, "WORDS=a b,c"),
+    ({"env_prefix": "APP_"}, "DEBUG=true\napp_port=1"),
+    ({"env_nested_delimiter": "_", "env_nested_max_split": 1}, "DB_POOL_SIZE=2\nVAULT_TOKEN=t"),
+]
+"""pydantic-settings 2.6 lacks ``NoDecode`` and that limit, and fills a field from a name without the prefix."""
+
+
 class Shop(BaseSettings):
     model_config = SettingsConfigDict(extra="ignore")
     debug: bool = False
@@ -94,13 +104,13 @@ class Shop(BaseSettings):
 @pytest.mark.parametrize(
     ("options", "content"),
     [
-        ({}, 'DEBUG=on\nVAULT_TOKEN=t\nDB={"host": "a"}\nLIMITS={"a.b": 1}\nORIGINS=["x"]\nWORDS=a b,c\nOTHER=1'),
-        ({"env_prefix": "APP_"}, "DEBUG=true\napp_port=1\nVAULT_TOKEN=t\nAPP_ORIGINS=x,y"),
+        ({}, 'DEBUG=on\nVAULT_TOKEN=t\nDB={"host": "a"}\nLIMITS={"a.b": 1}\nORIGINS=["x"]\nOTHER=1'),
+        ({"env_prefix": "APP_"}, "app_port=1\nVAULT_TOKEN=t\nAPP_ORIGINS=x,y"),
         ({"env_nested_delimiter": "__"}, "DB__HOST=a\nDB__POOL_SIZE=2\nLIMITS__Reads=3"),
-        ({"env_nested_delimiter": "_", "env_nested_max_split": 1}, "DB_POOL_SIZE=2\nVAULT_TOKEN=t"),
         ({"env_ignore_empty": True}, "PORT=\nDEBUG="),
         ({"env_parse_none_str": "null"}, "PORT=null"),
         ({"extra": "allow"}, "PORT=1\nREGION=north\nLOG__LEVEL=info"),
+        *(OF_NEWER_VERSIONS if NoDecode else ()),
     ],
 )
 def test_class_gets_the_same_as_from_its_env_file(options, content, tmp_path):
