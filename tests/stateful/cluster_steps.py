@@ -7,9 +7,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import invariant, precondition, rule
 
 from stateful.members import NUMBERS, Fault, Strike
+from stateful.model import require
 from stateful.site import ClusterSite
 from stateful.steps import Steps
-from stateful.world import MOMENT, require
+from stateful.world import MOMENT
 
 _STEP_MAX = timedelta(minutes=2)
 """Timeouts and elections take no longer in one step."""

@@ -38,6 +38,10 @@ class Item(NamedTuple):
 _DEFAULTS = {"config": {"description": ""}, "gray": {}, "value": {"is_secret": False, "shared_with": ()}}
 
 
+def require(holds, promise, *details):
+    assert holds, "\n".join([f"broken promise: {promise}", *map(repr, details)])
+
+
 def content_of(keys):
     return {name: keys[name] for name in CONTENT_KEYS}
 

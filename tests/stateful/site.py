@@ -9,18 +9,23 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
+import msgspec
+
 import nacos_core
+from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change
 from nacos_core.client.errors import refine
 from nacos_core.client.http import members
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.session import Session
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, RECEIPT_HEADER
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.accounts import tokens
 from nacos_core.features.config.tasks.validation import SchemaProcess, ValidationResult
 from nacos_core.features.values.state import Values
 from nacos_core.node.runtime import Runtime
+from nacos_core.results.meetings import Meeting
+from nacos_core.results.receipts import Receipt
 from nacos_core.testing.clock import wait_until_idle
 from nacos_core.testing.memory import MemoryStorage
 from stateful.members import NUMBERS, Members, run_at_once
@@ -37,6 +42,7 @@ CONFIGS = [Item("config", namespace, name) for namespace, name in product(NAMESP
 _PERMISSIONS = {"dev:*:*": "rw", "prod:*:*": "r", "prod:*:config/a.yaml": "w"}
 _CONFIG_PATH = "/nacos/v3/admin/cs/config"
 _SESSION_SECONDS = 10 * 365 * 86_400
+_keep_receipt = Remote.keep_receipt
 
 
 def _issue_lasting(*arguments, issue=tokens.Tokens.issue, **options):
@@ -68,7 +74,7 @@ class Site(ExitStack):
         self.server = self.enter_context(self._build_server(history_count))
         self.transport, self._clients = Transport(self.server), {}
         self.enter_context(self.transport.install())
-        self._peeked_index = 0
+        self._peeked_index, self._receipts = 0, []
         self.callback(self._close_clients)
 
         admin = self.client()
@@ -110,6 +116,17 @@ class Site(ExitStack):
 
     def settle(self, *, is_in_doubt=False):
         """Wait until the outcome of all writes is certain."""
+
+    @contextmanager
+    def keeping_receipts(self):
+        """Collect the receipts of a write, without those of a colleague who interrupts it."""
+
+        def keep_also(remote, data):
+            _keep_receipt(remote, data)
+            self._receipts.append(remote.receipts[-1])
+
+        with patch.object(self, "_receipts", []) as receipts, patch.object(Remote, "keep_receipt", keep_also):
+            yield receipts
 
     def _connect(self, address, user, namespace):
         if (address, user, namespace) not in self._clients:
@@ -171,11 +188,12 @@ class Site(ExitStack):
         plan = {"plan": {"steps": "100", "pauseSeconds": 1}} if steps else {}
         body = json.dumps({"edits": [{"key": key, "value": value}]} | plan).encode()
         answer = self._post("key", query | {"namespaceId": item.namespace}, body, self._build_headers(user))
-        return Change(answer["changeId"], answer["state"])
+        meetings = msgspec.convert(answer.get("meetings", ()), tuple[Meeting, ...])
+        return Change(answer["changeId"], answer["state"], meetings=meetings)
 
     def _build_headers(self, user):
         token = log_in(self.server.port, user, ADMINISTRATOR_PASSWORD)
-        return {"accessToken": token, "Content-Type": "application/json"}
+        return {"accessToken": token, "Content-Type": "application/json", RECEIPT_HEADER: "true"}
 
     def _post(self, action, query, body, headers):
         """Return the data of the answer, or raise the error that the client would."""
@@ -187,6 +205,8 @@ class Site(ExitStack):
             raise nacos_core.OutcomeUnknown(answer.text)
         if answer.status >= 400:
             raise refine(nacos_core.ServerRefused(answer.text, answer.status), answer.headers.get(ERROR_HEADER))
+        if "change" in answer.json:
+            self._receipts.append(msgspec.convert(answer.json["change"], Receipt))
         return answer.json["data"]
 
     def read_items(self):

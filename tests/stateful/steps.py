@@ -30,9 +30,10 @@ from stateful.model import (
     is_template,
     parse,
     render,
+    require,
 )
 from stateful.site import CONFIGS, GROUP
-from stateful.world import MOMENT, REFUSALS, Way, World, require
+from stateful.world import MOMENT, REFUSALS, Way, World
 
 WEEK_HOURS = 7 * 24
 SECRETS = ("horse-battery-7", "staple-paper-8")

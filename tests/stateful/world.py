@@ -9,7 +9,21 @@ from typing import NamedTuple
 
 import nacos_core
 from nacos_core.errors import CommandRefused, InvalidParameter, SettingsError
-from stateful.model import ADMIN, RETENTION, USERS, Change, Item, Model, fill, lacks_a_value, may_write, parse, render
+from stateful.forecasts import Forecast
+from stateful.model import (
+    ADMIN,
+    RETENTION,
+    USERS,
+    Change,
+    Item,
+    Model,
+    fill,
+    lacks_a_value,
+    may_write,
+    parse,
+    render,
+    require,
+)
 from stateful.refusals import list_reasons
 from stateful.site import CONFIGS, Site
 
@@ -37,15 +51,14 @@ class Way(NamedTuple):
     """A colleague writes after this number of the client's reads."""
 
 
-def require(holds, promise, *details):
-    assert holds, "\n".join([f"broken promise: {promise}", *map(repr, details)])
-
-
 class World:
     def __init__(self, counts: Counter, site: Site):
         self.site, self.model, self.counts = site, Model(), counts
         self._numbers = count(1)
         self._followed_index = 0
+        self._rows, self._rows_version = {}, None
+        self._is_quiet = True
+        """No open change has begun or ended since the rollouts took their last step."""
 
     def write(self, change, way, send, *, race=None):
         """Make a change by `send(client, **terms)`, and judge the answer. Return whether it was accepted."""
@@ -58,9 +71,11 @@ class World:
             options["override"], change.is_approved = options["message"], True
         reasons = list_reasons(self.model, change, self.site.now)
         troubles_count, earlier = self.site.troubles_count, self._list_changes() if self.site.may_fail else {}
+        self._list_open()
+        forecast = None
         racing = self.site.transport.interrupting(way.race_after, race) if way.race_after and race else nullcontext()
         try:
-            with racing, self.site.writing():
+            with racing, self.site.writing(), self.site.keeping_receipts() as receipts:
                 result = send(client, **options, **change.terms)
         except _FAILURES as error:
             is_troubled, result = self.site.troubles_count > troubles_count, None
@@ -75,12 +90,43 @@ class World:
         else:
             self.site.settle()
             self.counts["answered despite a fault"] += self.site.troubles_count > troubles_count
+            items = self.model.items
             self._judge_result(change, result)
-        if change.state == "done" and any(each.is_rolling for each in self.model.list_overlapping(change)):
-            self.pass_time(MOMENT)  # for the rollout to notice it
+            if receipts or result.meetings:  # the answer to a request has its meetings, but no receipt
+                meetings = [each for receipt in receipts for each in receipt.meetings] or result.meetings
+                forecast = self._check_forecast(change, meetings, items)
+        self._await_effects(change, forecast)
+        self._list_open()  # a colleague's write is the past of the write that it interrupts
+        return result is not None
+
+    def _list_open(self):
+        """Return the rows of the open changes by their ids."""
+        version = self.site.applied_index, self.site.now
+        if self._rows_version != version:
+            rows = self.site.client().changes.list(open_only=True) if self.model.open else ()
+            self._rows, self._rows_version = {each.change_id: each for each in rows}, version
+        return self._rows
+
+    def _check_forecast(self, change, meetings, items_before):
+        self.counts.update(f"forecast: {each.effect}" for each in meetings)
+        self.counts["forecasts"] += 1
+        forecast = Forecast(change, meetings, self._rows)
+        forecast.check_requests(self._list_open())
+        forecast.check_releases(items_before, self.model.items, self.model.find_scope(change))
+        return forecast
+
+    def _await_effects(self, change, forecast):
+        """Let the rollouts notice a write."""
+        model = self.model
+        rollouts = [each for each in model.open if each.is_rolling and each is not change]
+        is_met = change.state == "done" and any(each.is_rolling for each in model.list_overlapping(change))
+        if is_met or (forecast and forecast.find("aborts", "finishes")):
+            was_quiet, done_count = self._is_quiet, len(model.done)
+            self.pass_time(MOMENT)
+            if forecast:
+                forecast.check_rollouts(rollouts, is_only_cause=was_quiet and len(model.done) == done_count)
         elif change.action == "apply":
             self.follow()
-        return result is not None
 
     def _list_changes(self):
         changes = self.site.client().changes
@@ -194,8 +240,7 @@ class World:
         if not self.model.open or (self._followed_index == self.site.applied_index and not is_due):
             return
         self._followed_index = self.site.applied_index
-        changes = self.site.client().changes
-        listed = {each.change_id: each for each in changes.list(open_only=True)}
+        changes, listed = self.site.client().changes, self._list_open()
         rows = {}
         for change in list(self.model.open):
             try:
@@ -212,6 +257,7 @@ class World:
         change.state = row.state
         if not was_rolling and (change.is_rolling or row.state == "done"):
             self._check_start(change)
+            self._is_quiet = False
         if change.is_rolling and not was_rolling:
             self.model.disturb_others(change)
         if not row.is_open:
@@ -230,6 +276,7 @@ class World:
         end = self.site.now + duration
         due = [it.at + MOMENT for it in self.model.open if it.state == "scheduled" and it.at < end]
         for time in sorted([*due, end]):
+            self._is_quiet |= time - self.site.now >= MOMENT
             self.site.advance_to(time)
             self.follow()
             self.compare(self.site.peek_items())
