@@ -11,6 +11,7 @@ import pytest
 import nacos_core
 from nacos_core.client.http import api
 from nacos_core.server.standing.driver import MemberHealth
+from nacos_core.server.standing.pauses import Pauses
 from support import stopped
 from support.commands import Commands
 from support.patience import PATIENCE_S
@@ -119,6 +120,16 @@ def test_member_that_has_not_noticed_its_loss_confirms_nothing(cluster: Cluster)
     printed = Commands(cluster.addresses[last]).run("config", "key", "get", "app.yaml", "pool")
 
     assert (printed.code, printed.out, WARNING in printed.err) == (0, "0", True)
+
+
+def test_write_that_a_woken_member_refuses_goes_to_the_next(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    wakings = [True]
+    monkeypatch.setattr(Pauses, "_is_waking", lambda self: bool(wakings) and wakings.pop())
+
+    Commands(cluster.address).ok("namespace", "create", "later")
+
+    assert not wakings
+    assert "later" in Commands(cluster.address).ok("namespace", "list")
 
 
 def test_discovery_and_members_need_no_leader(cluster: Cluster) -> None:

@@ -1,7 +1,7 @@
 """The one way of administration to send a request: with the login, to the first server that can answer it.
 
 A request for stored data asks its member to let the leader confirm that data. A member that is silent, does not serve
-or has no leader is passed over. A write goes to the next member only if it is certain that no handler has seen it.
+or has no leader is passed over. A write goes to the next member only if it is certain that it has had no effect.
 """
 
 import copy

@@ -24,7 +24,7 @@ _OF_ONE_MEMBER: Final = ("/nacos/v3/admin/core/webhook/test", "/nacos/v3/auth/us
 
 
 class Declined(ServerRefused):
-    """A member has refused a request before its handler ran, so another member may get it."""
+    """A member has refused a request without any effect, so another member may get it."""
 
 
 class Unconfirmed(Declined):

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 _POSTED_READS: Final = (
+    "/nacos/v3/admin/change/forecast",
     "/nacos/v3/admin/cs/apply/drift",
     "/nacos/v3/admin/cs/config/list",
     "/nacos/v3/admin/cs/value/preview",

@@ -12,7 +12,7 @@ from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls
 from nacos_core.client.servers import ServerAddress
 from nacos_core.common.names import ERROR_HEADER, UNCONFIRMED_KIND
 from nacos_core.common.partial_writes import PartlyWritten
-from nacos_core.errors import OutcomeUnknown
+from nacos_core.errors import MemberWasPaused, OutcomeUnknown
 
 if TYPE_CHECKING:
     from nacos_core.client.http.exchange import Response
@@ -47,7 +47,8 @@ def read_response(server: ServerAddress, request: Request, response: "Response",
         kind = response.headers.get(ERROR_HEADER.lower())
         if kind == UNCONFIRMED_KIND:
             raise Unconfirmed(str(error), error.code) from None
-        if response.status == 503 and (request.only_reads or _is_before_handler(response.body)):
+        is_harmless = request.only_reads or kind == MemberWasPaused.wire_kind
+        if response.status == 503 and (is_harmless or _is_before_handler(response.body)):
             raise Declined(str(error), error.code, error.data) from None
         raise refine(error, kind) from None
 
