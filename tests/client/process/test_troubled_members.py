@@ -104,10 +104,14 @@ def test_starting_member_is_passed_over(cluster_of: Callable[..., ClusterProcess
 
 
 @pytest.mark.parametrize("role", ["leader", "follower"])
-def test_frozen_member_gets_no_write(cluster: ClusterProcess, role: str) -> None:
+def test_frozen_member_gets_no_write(cluster_of: Callable[..., ClusterProcess], role: str) -> None:
+    """There is no login here, because its timeout would find the frozen member too."""
+    cluster = cluster_of()
+    cluster.start()
+    Commands(cluster.members).ok("config", "set", "app.yaml", "pool: 0")
     node = cluster.leader() if role == "leader" else cluster.followers()[0]
     servers = ",".join(each.address for each in sorted(cluster.nodes, key=lambda each: each is not node))
-    with frozen(node), connect(servers) as client:
+    with frozen(node), nacos_core.connect(servers, request_timeout_seconds=PATIENCE_S) as client:
         assert client.keys.set("app.yaml", "pool", 1).state == "done"
         assert client.keys.get("app.yaml", "pool").value == "1"
 
