@@ -3,6 +3,7 @@
 import random
 from collections.abc import Sequence
 from contextlib import suppress
+from datetime import UTC, datetime
 from typing import Final, cast
 
 import anyio
@@ -59,6 +60,7 @@ class LocalKeys:
         check_edits(edits)
         self._kind = await self._remote.admin.identify()
         await self._require_condition(self._kind)
+        await self._refuse_reversal(terms)
         began_at = anyio.current_time()
         for number in range(ATTEMPTS_COUNT_MAX):
             if number:
@@ -74,7 +76,6 @@ class LocalKeys:
         edited = await run_sync(edit_keys, before, edits)
         shown = await run_sync(self._describe, before, edited)
         if not edited.changed:
-            await self._refuse_if_planned(terms)
             return Change("", "unchanged", replace(shown, state="unchanged"))
         if is_dry_run:
             warn(*edited.warnings)
@@ -119,12 +120,19 @@ class LocalKeys:
             why = f"{kind or 'this server'} may ignore a condition over HTTP, and its gRPC port does not answer"
         raise NotSupported(f"nothing was changed, because {why}: a key could undo the change of another writer")
 
-    async def _refuse_if_planned(self, terms: Terms) -> None:
-        """Refuse to call a scheduled change needless if another one may change its keys before."""
-        key = self._remote.name_config(self._data_id, self._group)
-        if earlier := await list_earlier(self._remote, key, terms.get("at")):
-            why = f"the keys have these values now, but {earlier[0]} changes {self._data_id} first"
-            raise ConfigRefused(f"{why}: set them after that, or schedule a whole content")
+    async def _refuse_reversal(self, terms: Terms) -> None:
+        """Refuse a write for later if an open change comes first. The new content would lack the keys of that one."""
+        key, at = self._remote.name_config(self._data_id, self._group), terms.get("at")
+        if request := terms.get("request"):
+            own = (await self._remote.read_meant_change(request)).change
+            if any((it.namespace_id, it.group_name, it.name) == tuple(key.values()) for it in own.items):
+                why = f"{own.change_id} changes {self._data_id} already, and this server would drop that edit"
+                raise ConfigRefused(f"{why}: withdraw it, and set all keys in one command")
+            if at is None and own.due_time:
+                at = datetime.fromtimestamp(own.due_time / 1000, UTC)
+        if earlier := await list_earlier(self._remote, key, at):
+            why = f"{earlier[0]} changes {self._data_id} first, and this server cannot build on that"
+            raise ConfigRefused(f"{why}: set the keys after that, or schedule a whole content")
 
     async def _read_stored(self) -> StoredConfig:
         return await read_existing(self._remote, self._data_id, self._group)

@@ -125,7 +125,7 @@ def _check(status: Status) -> None:
     if status.state in ("taken-back", "aborted", "rejected", "withdrawn"):
         raise ChangeFailed(text)
     if isinstance(status, ReviewRequest) and status.is_stale:
-        raise NeedsPerson(f"{status.change_id} is outdated, and must be renewed")
+        raise NeedsPerson(f"{status.change_id} is outdated: withdraw it, and repeat its operation")
     has_missed_time = status.state == "open" and reason
     if has_missed_time or status.state in ("waiting", "draft"):
         raise NeedsPerson(text)

@@ -16,6 +16,7 @@ from nacos_core.features.review import differences
 from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
+from nacos_core.features.review.bases import check_early_renewal
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.review.edits import find_running
@@ -147,12 +148,14 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         raise Denied(f"{REFUSED} Only its author changes a request, with the right to write its configurations.")
     check_time(context, asked.at_ms)
     await context.own(KeyFollower).follow_one(request.id)
-    await _check_later(call, request if asked.at_ms is None else msgspec.structs.replace(request, at_ms=asked.at_ms))
+    timed = request if asked.at_ms is None else msgspec.structs.replace(request, at_ms=asked.at_ms)
+    await _check_later(call, timed)
     if asked.renews:
         commands = context.state[Reviews].decode(request)
         await check_references(context, call.request, commands)
         await context.writes.check(commands)
         await _check_rollbacks(call, request, commands)
+        check_early_renewal(context.state, timed)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
     command = ReviseRequest(
@@ -165,7 +168,7 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         raise ConfigRefused("a change without a review is no draft, and needs a 'scheduledTime' in the future")
     if not asked.renews and context.state[Reviews].is_stale(request):
         why = context.state[Reviews].explain_stale(request, f"the base of {_id_of(call, request)}")
-        raise RequestError(409, CONFLICT, f"{why}: renew it")
+        raise RequestError(409, CONFLICT, f"{why}: renew it, or withdraw it and repeat its operation")
     draft = msgspec.structs.replace(command, at_ms=at_ms, is_draft=True)
     return _propose(call, request, ScheduleRequest(draft, find_exempt_namespaces(context, user)))
 
