@@ -39,14 +39,25 @@ def find_formal_change(configs: "Configs", key: Key, release: "GrayView") -> For
     current_md5 = first_md5 = "" if formal is None else formal.md5
     if current_md5 == release.config.md5:
         return None
-    last = None
+    last, formal_md5s = None, {current_md5}
+    start: tuple[str, FormalChange | None] | None = None  # the first MD5 of the release, and the result since then
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
         if event.gray is None:
             first_md5 = "" if event.operation == "I" else event.config.md5
+            formal_md5s.add(first_md5)
             if last is None and first_md5 != current_md5:
                 last = FormalChange(event.stamped_ms, event.source_user)
-        elif event.gray[0] == release.name and event.operation == "I":
-            return None if first_md5 == current_md5 else last
+        elif event.gray[0] != release.name:
+            continue
+        elif start is not None:
+            # A stopped release that returns, as by an undo, is as old as its content. A promoted one has really ended.
+            if event.config.md5 != start[0] or start[0] in formal_md5s:
+                break
+            start = None
+        elif event.operation == "I":
+            start = event.config.md5, None if first_md5 == current_md5 else last
+    if start is not None:
+        return start[1]
     # The history has lost the start of the release, so only the times remain. Equal ones leave the order open.
     if formal is None or formal.last_modified_ms < release.config.created_ms:
         return last

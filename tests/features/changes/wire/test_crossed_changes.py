@@ -59,6 +59,28 @@ def test_promotion_keeps_a_version_that_came_after_its_check(server, client, mon
     assert client.config.stored("a").content == "hotfix"
 
 
+def test_restored_release_does_not_revert_a_key(client):
+    client.config.set("a.yaml", "x: 1\ny: 1\n")
+    client.gray.start("a.yaml", "x: 2\ny: 1\n", percent=5)
+    client.keys.set("a.yaml", "y", 2)
+    client.changes.undo(client.gray.stop("a.yaml"))
+    with pytest.raises(ServerRefused, match="would undo"):
+        client.gray.promote("a.yaml")
+
+    client.gray.stop("a.yaml")
+    client.gray.start("a.yaml", "x: 2\ny: 2\n", percent=5)
+    assert client.gray.promote("a.yaml").state == "done"
+
+
+def test_content_of_a_promoted_release_can_begin_a_new_one(client):
+    client.config.set("a", "first")
+    client.gray.start("a", "second", percent=5)
+    client.gray.promote("a")
+    client.config.set("a", "third")
+    client.gray.start("a", "second", percent=5)
+    assert client.gray.promote("a").state == "done"
+
+
 def test_promotion_is_refused_if_the_order_is_no_longer_known(server, client):
     client.gray.start("a", "gray", percent=5)
     client.config.set("a", "hotfix")
