@@ -235,3 +235,11 @@ def test_work_beyond_the_limits_is_refused_and_the_next_request_is_served(
         assert "processor time" in refusal(change(user, {f"new{number}": "1" for number in range(100)}))
         done(user.publish("a=1", type="properties"))
         done(change(user, {"a": "2"}))
+
+
+def test_key_change_says_that_a_schema_is_not_enforced(team: Team, own: dict[str, Any]) -> None:
+    assert change(team.ann, {"name": "a"}, **own).json["data"]["warnings"] == []
+    done(team.ann.publish(CONTENT, type="yaml", schema='{"properties": {"name": {"maxLength": 4}}}', **own))
+    for terms in ({"dryRun": "true"}, {}):
+        (warning,) = change(team.ann, {"name": "too long"}, **own, **terms).json["data"]["warnings"]
+        assert warning.startswith(f"the schema of {own['dataId']} is stored, but not enforced")

@@ -10,6 +10,7 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
+from nacos_core.domain.config.warnings import describe_unenforced
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
 from nacos_core.features.change_store.state import ChangeStore
@@ -23,6 +24,7 @@ from nacos_core.features.keys.starts import Later, Start, find_start
 from nacos_core.features.values.state import Values
 from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
+from nacos_core.formats.validation.schema import explain_unenforced
 from nacos_core.replication.commands import md5
 from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest
 from nacos_core.server.authorization import author_of, config_reader
@@ -106,7 +108,8 @@ class _Change:
         if start.version is None:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
-        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(edited.warnings))
+        warnings = [*edited.warnings, *(self._warn_of_schema(start.version) if edited.changes else ())]
+        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(warnings))
         command = self._build_command(start, start.version, edited.content)
         try:
             forecast = await self._context.writes.foresee(
@@ -122,12 +125,17 @@ class _Change:
             if not forecast.is_unchanged:
                 await (self._check(command, answer) if self._is_dry_run else self._write(command, start, answer))
         except Submitted as submitted:
-            raise submitted.with_warnings(edited.warnings) from None
+            raise submitted.with_warnings(warnings) from None
         except (CommandRefused, ConfigRefused) as error:
             if isinstance(error, CasMismatch) or self._find_start() != start:
                 return None
             raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
         return answer
+
+    def _warn_of_schema(self, version: Version) -> list[str]:
+        """Say that a schema has not guarded the change. Its author may never see the content or that schema."""
+        why = explain_unenforced(self._context.settings.config_validation, version.fields.get("type", ""))
+        return [describe_unenforced(self._config[2], why)] if why and version.fields.get("schema", "").strip() else []
 
     def _find_start(self) -> Start:
         return find_start(self._context.state, self._config, self._later)
