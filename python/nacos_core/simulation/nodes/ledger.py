@@ -174,9 +174,15 @@ class Ledger:
 
 
 def _unwrap(encoded: bytes | msgspec.Raw) -> bytes | msgspec.Raw:
-    """Return the command in an entry. The first ones of a new version are wrapped."""
+    """Return the command in an entry. The first ones of a new version are wrapped, and so are guarded ones."""
     tag, *fields = msgspec.msgpack.decode(encoded, type=list[msgspec.Raw])
-    return fields[-1] if msgspec.msgpack.decode(tag) == "cluster.use" else encoded
+    match msgspec.msgpack.decode(tag):
+        case "cluster.use":
+            return _unwrap(fields[-1])
+        case "change.guarded":
+            return _unwrap(fields[0])
+        case _:
+            return encoded
 
 
 def _raise_violation(node_id: str, line: Record, outcome: RawOutcome) -> NoReturn:
