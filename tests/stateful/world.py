@@ -111,7 +111,8 @@ class World:
         self.counts.update(f"forecast: {each.effect}" for each in meetings)
         self.counts["forecasts"] += 1
         forecast = Forecast(change, meetings, self._rows)
-        forecast.check_requests(self._list_open())
+        if not forecast.find("aborts"):  # a schedule builds on a rollout until that has noticed the write
+            forecast.check_requests(self._list_open())
         forecast.check_releases(items_before, self.model.items, self.model.find_scope(change))
         return forecast
 
@@ -123,8 +124,11 @@ class World:
         if is_met or (forecast and forecast.find("aborts", "finishes")):
             was_quiet, done_count = self._is_quiet, len(model.done)
             self.pass_time(MOMENT)
+            is_only_cause = was_quiet and len(model.done) == done_count
             if forecast:
-                forecast.check_rollouts(rollouts, is_only_cause=was_quiet and len(model.done) == done_count)
+                forecast.check_rollouts(rollouts, is_only_cause=is_only_cause)
+            if forecast and forecast.find("aborts") and is_only_cause:
+                forecast.check_requests(self._list_open())
         elif change.action == "apply":
             self.follow()
 

@@ -1,6 +1,6 @@
 """The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
 
-from collections.abc import Awaitable, Callable, Container
+from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 from copy import copy
 from datetime import datetime
@@ -49,6 +49,10 @@ class Remote:
         self.headers: dict[str, str] = {}
         self.receipts: list[Receipt] = []
         """Those of the write that ``on`` has begun. Nacos and servers before 0.6.0 send none."""
+        self.told: Collection[str] = ()
+        """The warnings that the plan of this write has given already."""
+        self.replaced_ids: Collection[str] = ()
+        """The open changes that the caller ends itself, so that their fate is no news."""
         self._lack = ""
 
     @property
@@ -116,20 +120,17 @@ class Remote:
         """Note what the server has said about a write."""
         self.receipts.append(decode(data, Receipt))
 
-    def conclude(self, details: Answer | None, id: str = "", told: Container[str] = ()) -> Change[Answer]:
-        """Return the result of a direct write, and report its warnings.
-
-        Args:
-            id: the one in its answer, if any.
-            told: warnings that the user has seen already.
-        """
+    def conclude(self, details: Answer | None, id: str = "") -> Change[Answer]:
+        """Return the result of a direct write, and report its warnings. ``id`` is the one in its answer, if any."""
         if not self.receipts:
             return Change(id, "done", details)
         receipt = self.receipts[-1]
-        warn(*(respell(text) for text in receipt.warnings if text not in told))
+        meetings = tuple(each for each in receipt.meetings if each.id not in self.replaced_ids)
+        muted = {*self.told, *(respell(each.text) for each in receipt.meetings if each not in meetings)}
+        warn(*(text for text in map(respell, receipt.warnings) if text not in muted))
         if receipt.state == "unchanged":
-            return Change("", "unchanged", details, meetings=tuple(receipt.meetings))
-        return Change(receipt.id or id, "done", details, cluster=receipt.cluster, meetings=tuple(receipt.meetings))
+            return Change("", "unchanged", details, meetings=meetings)
+        return Change(receipt.id or id, "done", details, cluster=receipt.cluster, meetings=meetings)
 
     async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
         lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused, read_refusal
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.config.versions import Version
@@ -137,8 +138,10 @@ def _list_doubts(after: Survey, edits: Sequence[Edit]) -> Iterator[Doubt]:
     changed = {each.key: each for each in edits}
     following = [(each.request, it.keyed.key) for each in after.requests.values() for it in each.behind]
     for id, standing in after.requests.items():
+        if standing.is_stale:
+            continue
         behind = {each.keyed.key: each for each in standing.behind}
-        for keyed in () if standing.is_stale else standing.request.keyed:
+        for keyed in standing.request.keyed:
             edit = changed.get(keyed.key)
             if found := behind.get(keyed.key):
                 yield Doubt(id, keyed, found, (found.before, found.base))
@@ -205,7 +208,7 @@ class _Comparison(NamedTuple):
 
 
 def _meet_releases(items: Items, survey: Survey) -> Iterator[Met]:
-    for key in items.written if survey.releases else ():
+    for key in items.written:
         for name in survey.releases.get(key, ()):
             if (key, name) not in items.releases:
                 yield Met(name, key, "ends" if key in items.removed else "hidden-by")
@@ -217,26 +220,28 @@ def _meet_releases(items: Items, survey: Survey) -> Iterator[Met]:
 def _foresee_later(state: "StateMachine", intent: Intent, request: Request, survey: Survey) -> Foreseen:
     """Return the same for a request. The members check its bases again, but only once the upgrade is finished."""
     reviews, commands = state[Reviews], list(intent.commands)
-    if refusal := check_bases(state, request, commands, intent.bases):
-        raise read_refusal(refusal.kind, refusal.text)
+    if outdated := check_bases(state, request, commands, intent.bases):
+        raise read_refusal(outdated.kind, outdated.text)
     if any(isinstance(each, ChangeResource) for each in commands):
         return Foreseen(False, [])
     edits = reviews.project(request, commands)[1]
-    later = _Later(replace(request, edits=edits), {each.key for each in intent.bases}, intent.items)
+    kept = [each for each in request.edits if each.key not in intent.items.keys]
+    later = _Later(replace(request, edits=kept + edits), {each.key for each in intent.bases}, intent.items)
     stored = [without_planned_md5(state, each) for each in commands]
     is_unchanged = _has_no_effect(state, stored, _list_news(state, request, edits)) and _stays(reviews, request)
-    met: list[Met] = [later.meet_rollout(each) for each in survey.rollouts.values() if later.concerns(each)]
-    for id, standing in sorted(survey.requests.items()):
-        if id != request.id and later.concerns(standing):
-            if is_unchanged and standing.is_stale and standing.request.precedes(request):
-                raise refuse_outdated(state, standing.request)  # it only seems to be there by then
-            met.append(later.meet_request(standing))
+    met = [later.meet_rollout(each) for each in survey.rollouts.values() if later.concerns(each)]
+    for standing in (each for id, each in sorted(survey.requests.items()) if id != request.id):
+        if is_unchanged and standing.is_stale and later.concerns(standing) and standing.request.precedes(request):
+            raise refuse_outdated(state, standing.request)  # its result only seems to be there by then
+        is_stale = standing.is_stale if is_unchanged else reviews.is_stale(standing.request, beside=later.request)
+        if is_stale != standing.is_stale or later.concerns(standing):
+            met.append(later.meet_request(standing, is_stale=is_stale))
     refusal = "" if is_unchanged else _find_schedule_refusal(state, later.request)
     return Foreseen(is_unchanged, [*met, *_meet_releases(intent.items, survey)], refusal=refusal)
 
 
 def _find_schedule_refusal(state: "StateMachine", request: Request) -> str:
-    """Return the refusal of a new request. That of an existing one depends on its other edits, which this lacks."""
+    """Return the refusal of a new request. For an existing one, only the members merge the commands."""
     try:
         if request.stage != "draft" and state[Reviews].get(request.id) is None:
             check_schedule(state, request, request.changed_ms)
@@ -248,7 +253,7 @@ def _find_schedule_refusal(state: "StateMachine", request: Request) -> str:
 def _list_news(state: "StateMachine", request: Request, edits: list[Edit]) -> list[Edit]:
     """Return edits as differences from those that their request has already."""
     stored = state[Reviews].get(request.id)
-    own = {(each.key, each.release): each for each in (stored.edits if stored else ())}
+    own = {(each.key, each.release): each for each in stored.edits} if stored else {}
     kept = ((each, own.get((each.key, each.release))) for each in edits)
     return [each if old is None else replace(each, before=old.after) for each, old in kept]
 
@@ -260,7 +265,7 @@ def _stays(reviews: Reviews, request: Request) -> bool:
 
 
 class _Later(NamedTuple):
-    """A request as it is about to be stored, with only the edits of one write."""
+    """A request as it is about to be stored."""
 
     request: Request
     computed_keys: set[Key]
@@ -270,12 +275,15 @@ class _Later(NamedTuple):
         return not (other.written.isdisjoint(self.items.keys) and other.used.isdisjoint(self.items.written))
 
     def meet_rollout(self, other: RolloutStanding) -> Met:
-        effect = self._come_after(other) if self.request.at_ms else "competes"
+        is_of_its_release = any(each.release == RELEASE for each in self.request.edits)  # that ends with the rollout
+        effect = self._come_after(other) if self.request.at_ms and not is_of_its_release else "competes"
         return Met(other.rollout, _name_item(self.items, other), effect)
 
-    def meet_request(self, other: RequestStanding) -> Met:
+    def meet_request(self, other: RequestStanding, *, is_stale: bool) -> Met:
         effect: Fate = "competes"
-        if other.is_stale:
+        if is_stale != other.is_stale:  # it builds on this request from now on
+            effect = "outdates" if is_stale else "revives"
+        elif is_stale:
             effect = "outdated"
         elif other.request.precedes(self.request):
             effect = self._come_after(other)

@@ -12,7 +12,7 @@ from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Rol
 from nacos_core.features.config.edits import CONFIGURATION, ConfigEdit
 from nacos_core.features.config.gray_commands import PromoteGray, WithGray
 from nacos_core.features.config.refills import Refill
-from nacos_core.features.config.templates.value_uses import list_new_references
+from nacos_core.features.config.templates.value_uses import list_new_references, list_stored_references
 from nacos_core.features.review.commands.authoring import ReviseRequest
 from nacos_core.features.review.commands.decisions import RejectRequest, WithdrawRequest
 from nacos_core.features.review.overlay import without_rollouts
@@ -77,12 +77,21 @@ def _list_keys(state: "StateMachine", command: Command) -> set[Key]:
     resources = (each for each in command.parts(state) if isinstance(each, ResourceKey))
     keys = {(each.namespace, each.group, each.name) for each in resources if each.kind in (CONFIGURATION, "value")}
     if isinstance(command, ConfigEdit):
+        # A request for a value shows the templates that it fills in, so it also depends on one that ceases to be one.
+        keys.update(map(key_of_value, _list_present_references(state, command.key)))
         with suppress(CommandRefused):  # the write itself is refused for a malformed template
             keys.update(map(key_of_value, list_new_references(state.hub.configs, command)))
-    elif isinstance(command, WithdrawRequest | RejectRequest | ReviseRequest):  # later ones may build on it
-        request = state[Reviews].get(command.id)
-        keys.update(each.key for each in (request.edits if request else ()))
+    elif isinstance(command, WithdrawRequest | RejectRequest | ReviseRequest) and (
+        request := state[Reviews].get(command.id)
+    ):
+        keys |= list_used_keys(request.edits)  # later ones may build on it
     return keys
+
+
+def _list_present_references(state: "StateMachine", key: Key) -> list[str]:
+    formal = state.hub.configs.get(*key)
+    versions = filter(None, (formal, *(each.config for each in state.hub.configs.grays(*key))))
+    return [it for each in versions for it in list_stored_references(key, each, formal.type if formal else "")]
 
 
 class RolloutStanding(NamedTuple):
@@ -138,7 +147,9 @@ class Survey:
 
     def _add_releases(self, keys: Iterable[Key]) -> None:
         configs, rollouts = self._state.hub.configs, self._state[Rollouts]
-        for key in keys if configs.gray_count() else ():
+        if not configs.gray_count():
+            return
+        for key in keys:
             names = [each.name for each in configs.grays(*key)]
             if names := [name for name in names if name != RELEASE or rollouts.find_active(key) is None]:
                 self.releases.setdefault(key, names)

@@ -1,8 +1,7 @@
 """Who may see a request, and each of its edits."""
 
 from collections.abc import Callable
-from functools import partial
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import msgspec
 
@@ -10,10 +9,6 @@ from nacos_core.common.names import Key
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import is_visible
 from nacos_core.features.review.state import Request
-from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
-
-if TYPE_CHECKING:
-    from nacos_core.server import context as server
 
 
 class Viewer(msgspec.Struct, frozen=True):
@@ -40,13 +35,8 @@ class Viewer(msgspec.Struct, frozen=True):
         """Return whether the user may see a configuration, or the value whose key has no group."""
         if key[1]:
             return self.may("v", "config", key)
-        return self.may("v", "value", (key[0], ANY, key[2])) or self.may("w", "value", (key[0], ANY, key[2]))
-
-
-def build_viewer(context: "server.Context", request: "server.Request") -> Viewer:
-    """Return the rights of the user of a request to see requests for review."""
-    rights = partial(may, context, request)
-    return Viewer(request.user, rights, is_administrator(context, request), may_read_all(context, request))
+        value = key[0], "*", key[2]
+        return self.may("v", "value", value) or self.may("w", "value", value)
 
 
 def find_own_edits(request: Request, user: str | None) -> list[Edit]:

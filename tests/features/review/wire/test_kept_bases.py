@@ -7,7 +7,6 @@ import pytest
 
 from features.review.wire.test_review import in_seconds
 from nacos_core import CasMismatch, ServerRefused
-from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.replication.commands import md5
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
@@ -88,7 +87,7 @@ def test_approval_does_not_end_a_later_rollout(server, client):
 
 def test_members_refuse_what_the_proposer_has_missed(client, monkeypatch):
     """Two concurrent edits both pass the check of their proposers."""
-    monkeypatch.setattr(ReviewGate, "_foresee", lambda *_: None)
+    monkeypatch.setattr("nacos_core.features.review.meetings.check_bases", lambda *_: None)
     other = edit(client, OTHER, at=at(1))
     with pytest.raises(ServerRefused, match=other.id):
         edit(client, at=at(2))

@@ -91,6 +91,7 @@ class Run:
 
         # Requests end afterwards where possible, so that a refused apply leaves them.
         replaced = prepared.with_effect("replaced")
+        self._remote.told, self._remote.replaced_ids = shown.warnings, [each.id for each in replaced]
         first = [each for each in replaced if each.is_rolling or self._remote.terms.get("at")]
         await open_changes.end(self._direct, first)
         change = await self._make(prepared)
@@ -133,7 +134,7 @@ class Run:
             remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
             raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
         applied = decode(answer, ApplySummary)
-        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}", prepared.shown.warnings)
+        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}")
 
     async def _compare(self, server: AnyServer) -> tuple[SeedFolder, Plan]:
         if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:

@@ -8,12 +8,19 @@ from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews
-from nacos_core.features.review.visibility import build_viewer
+from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
-from nacos_core.server.authorization import ANY, may
+from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
+from nacos_core.server.context import Context, Request
+
+
+def build_viewer(context: Context, request: Request) -> Viewer:
+    """Return the rights of the user of a request to see requests for review."""
+    rights = partial(may, context, request)
+    return Viewer(request.user, rights, is_administrator(context, request), may_read_all(context, request))
 
 
 class Rights:

@@ -11,10 +11,10 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.gray_commands import WithGray
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.api.viewers import build_viewer
 from nacos_core.features.review.meetings import Intent, foresee
 from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.review.survey import Items, Survey
-from nacos_core.features.review.visibility import build_viewer
 from nacos_core.features.review.wording import word
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.results.meetings import Forecast, list_warnings

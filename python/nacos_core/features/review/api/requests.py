@@ -16,14 +16,14 @@ from nacos_core.features.review import differences
 from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
-from nacos_core.features.review.bases import check_early_renewal
+from nacos_core.features.review.api.viewers import build_viewer
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.planned import settle
 from nacos_core.features.review.state import PENDING, Request, Reviews
 from nacos_core.features.review.used_values import show_values
-from nacos_core.features.review.visibility import Viewer, build_viewer, find_own_edits
+from nacos_core.features.review.visibility import Viewer, find_own_edits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.results.reviews import ReviewRequest, ShownRequest, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may
