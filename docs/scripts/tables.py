@@ -76,6 +76,9 @@ NEWER_COMMANDS = {
     ),
     "correcting the [time of the cluster](failures.md#clocks)": "time.shift",
     "one id for each [change](changes.md), and imports, clones and bulk removals as one change": "change.part",
+    "checking an [edit](review.md#computed-contents) again when it is applied. Until then only its member checks it": (
+        "change.guarded"
+    ),
     "a [rollout](rollouts.md) of several configurations or of values": "rollout.start.change",
     "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
         "review.schedule review.due.checked"
