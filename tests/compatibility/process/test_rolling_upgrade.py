@@ -85,8 +85,9 @@ def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
         ]
 
 
-def gauge(node: NodeProcess, name: str) -> float:
-    lines = call_http(node.port, "GET", "/nacos/actuator/prometheus").text.splitlines()
+def gauge(node: NodeProcess, name: str, token: str = "") -> float:
+    headers = {"accessToken": token} if token else {}
+    lines = call_http(node.port, "GET", "/nacos/actuator/prometheus", headers=headers).text.splitlines()
     return next(float(line.split()[-1]) for line in lines if line.startswith(f"nacos_core_{name}"))
 
 

@@ -1,20 +1,51 @@
 """The kinds of open changes and of writes, for the table of `test_forecasts.py`. Each case has items of its own."""
 
 import json
+from contextlib import ExitStack
+from datetime import datetime, timedelta
+from functools import cached_property
 from typing import NamedTuple
 
 import msgspec
 
-from nacos_core import Change, PlanRefused, ServerRefused, Steps
+from nacos_core import Change, PlanRefused, ServerRefused, Steps, connect
 from nacos_core.common.names import RECEIPT_HEADER
+from nacos_core.errors import CommandRefused
 from nacos_core.results.receipts import Receipt
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.reviews import MULTIPART, upload_of
 from support.wire.client import call_http
 
 GROUP = "G"
+REFUSED = "refused"
 STEPS = Steps([100], pause_seconds=1)
 _TAGV2 = {"grayName": "zone", "grayVersion": "1.0.0", "grayRuleExp": "zone=a"}
 _CS = "/nacos/v3/admin/cs"
+
+
+class Site(ExitStack):
+    """The clients of an administrator, who makes all changes, and of a second person."""
+
+    def __init__(self, port, folder):
+        super().__init__()
+        self.port, self.folder, self.accounts = port, folder, Accounts(port)
+        self.due = datetime.now() + timedelta(hours=1)
+        later = self.due + timedelta(hours=2)
+        self.terms = {"now": {}, "later": {"at": later}, "steps": {"steps": STEPS}, "review": {"review": "why"}}
+        self.client, self.source = (self._connect("nacos", ADMINISTRATOR_PASSWORD, each) for each in ("public", "dev"))
+
+    def _connect(self, username, password, namespace="public"):
+        return self.enter_context(
+            connect(f"127.0.0.1:{self.port}", namespace=namespace, username=username, password=password)
+        )
+
+    def prepare(self):
+        self.accounts.add("ann", all="rw")
+        self.client.namespaces.create("dev")
+
+    @cached_property
+    def ann(self):
+        return self._connect("ann", "password of ann")
 
 
 class Case:
@@ -111,7 +142,7 @@ class Case:
 
     def send(self, method, path, body=None, **fields):
         """Make a write for which the client has no method, and return its receipt."""
-        headers = {"accessToken": self.site.token, RECEIPT_HEADER: "5000"}
+        headers = {"accessToken": self.site.accounts.token, RECEIPT_HEADER: "5000"}
         headers |= MULTIPART if body and body.startswith(b"--") else {}
         answer = call_http(self.site.port, method, path, fields, body, headers)
         if method == "GET":
@@ -146,6 +177,12 @@ class Write(NamedTuple):
     manners: str = "now later steps review"
     dry_manners: str = ""
     """The manners in which it has a dry run or a plan."""
+
+    def attempt(self, case, **terms):
+        try:
+            return self.make(case, **terms)
+        except (ServerRefused, CommandRefused, PlanRefused):
+            return REFUSED
 
 
 WRITES = {

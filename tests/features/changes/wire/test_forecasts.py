@@ -2,21 +2,17 @@
 
 import time
 from contextlib import suppress
-from datetime import datetime, timedelta
 
 import pytest
 
-import nacos_core
-from features.changes.wire.crossings import OPEN_CHANGES, STEPS, WRITES, Case
-from nacos_core import PlanRefused, ServerRefused
-from nacos_core.errors import CommandRefused
+from features.changes.wire.crossings import OPEN_CHANGES, REFUSED, WRITES, Case, Site
+from nacos_core import ServerRefused
 from nacos_core.node.features import FEATURES
 from nacos_core.server.endpoint import Endpoint, Operation
 from support import stopped
-from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.accounts import ADMINISTRATOR_PASSWORD
 from support.patience import PATIENCE_S
 
-REFUSED = "refused"
 ENDS = {
     "aborts": {"aborted"},
     "outdates": {"not applied"},
@@ -34,57 +30,38 @@ ENDINGS_OF_CHANGES = {"abort_rollout", "withdraw_request", "reject_request", "re
 """They write no version, and meet only the schedules that build on their own change: see `test_meetings.py`."""
 
 
-class Site:
-    """A server with an administrator, who makes all changes, and a second person."""
-
-    def __init__(self, server, folder):
-        self.server, self.folder, self.port = server, folder, server.port
-        accounts = Accounts(server.port)
-        self.token = accounts.token
-        accounts.add("ann", all="rw")
-        self.due = datetime.now() + timedelta(hours=1)
-        later = self.due + timedelta(hours=2)
-        self.terms = {"now": {}, "later": {"at": later}, "steps": {"steps": STEPS}, "review": {"review": "why"}}
-
-    def finish(self):
-        """Let the first schedules come due beside the rollouts, which wait for a person. Then let those end."""
-        self.server.advance(seconds=2 * 3600)
-        deadline = time.monotonic() + PATIENCE_S
-        while rollouts := [each for each in self.client.changes.list(open_only=True) if each.percent is not None]:
-            assert time.monotonic() < deadline, rollouts
-            for each in rollouts:
-                if each.state == "waiting":
-                    self.client.changes.resume(each)
-            self.server.advance(seconds=2)
-
-    def find_end(self, change):
-        """Return how a change ends. One without a time gets its approval now."""
-        if change.state == "open":
-            with suppress(ServerRefused):
-                self.ann.changes.approve(change, revision=self.ann.changes.review(change).request.revision)
-        state = self.client.changes.get(change).change.state
-        return "not applied" if state == "open" else state
+@pytest.fixture
+def server():
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
+        yield running
 
 
 @pytest.fixture
-def site(tmp_path):
-    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
-        site = Site(server, tmp_path)
-        login = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
-        with (
-            nacos_core.connect(server.url, **login) as site.client,
-            nacos_core.connect(server.url, namespace="dev", **login) as site.source,
-            nacos_core.connect(server.url, username="ann", password="password of ann") as site.ann,
-        ):
-            site.client.namespaces.create("dev")
-            yield site
+def site(server, tmp_path):
+    with Site(server.port, tmp_path) as opened:
+        opened.prepare()
+        yield opened
 
 
-def attempt(write, case, **terms):
-    try:
-        return write.make(case, **terms)
-    except (ServerRefused, CommandRefused, PlanRefused):
-        return REFUSED
+def finish(server, client):
+    """Let the first schedules come due beside the rollouts, which wait for a person. Then let those end."""
+    server.advance(seconds=2 * 3600)
+    deadline = time.monotonic() + PATIENCE_S
+    while rollouts := [each for each in client.changes.list(open_only=True) if each.percent is not None]:
+        assert time.monotonic() < deadline, rollouts
+        for each in rollouts:
+            if each.state == "waiting":
+                client.changes.resume(each)
+        server.advance(seconds=2)
+
+
+def find_end(site, change):
+    """Return how a change ends. One without a time gets its approval now."""
+    if change.state == "open":
+        with suppress(ServerRefused):
+            site.ann.changes.approve(change, revision=site.ann.changes.review(change).request.revision)
+    state = site.client.changes.get(change).change.state
+    return "not applied" if state == "open" else state
 
 
 def summarize(answer):
@@ -97,9 +74,9 @@ def summarize(answer):
 def cross(case, write, manner, other_id):
     """Make a write beside an open change. Return its answer, and the effect on that change which it has named."""
     terms, before = case.site.terms[manner], case.read()
-    foreseen = attempt(write, case, dry_run=True, **terms) if manner in write.dry_manners else None
+    foreseen = write.attempt(case, dry_run=True, **terms) if manner in write.dry_manners else None
     assert case.read() == before
-    answer = attempt(write, case, **terms)
+    answer = write.attempt(case, **terms)
     if foreseen is not None:
         assert summarize(foreseen) == summarize(answer), f"{summarize(foreseen)}, but {summarize(answer)}"
     if answer is REFUSED or answer.state == "unchanged":
@@ -117,7 +94,7 @@ def list_writes(manner):
 @pytest.mark.sweep(4)
 @pytest.mark.parametrize("manner", ["now", "later", "steps", "review"])
 @pytest.mark.parametrize("kind", [each for each in OPEN_CHANGES if each != "gray release"])
-def test_answer_names_the_later_fate_of_an_open_change(site, kind, manner):
+def test_answer_names_the_later_fate_of_an_open_change(server, site, kind, manner):
     crossed, wrong = {}, {}
     for number, (name, write) in enumerate(list_writes(manner)):
         case = Case(site, number)
@@ -126,18 +103,18 @@ def test_answer_names_the_later_fate_of_an_open_change(site, kind, manner):
             crossed[name] = case, other, *cross(case, write, manner, other.id)
         except AssertionError as error:
             wrong[name] = str(error)
-    site.finish()
+    finish(server, site.client)
     for name, (_, other, _, effect) in crossed.items():
         is_revived = effect == "revives" and manner != "steps"  # that rollout ends after the time of the schedule
         unmet = {"not applied"} if kind.startswith("outdated") and not is_revived else {"done"}
-        if (end := site.find_end(other)) not in ENDS.get(effect, unmet):
+        if (end := find_end(site, other)) not in ENDS.get(effect, unmet):
             wrong[name] = effect, end
     assert not wrong, "\n".join(f"{name}: {each}" for name, each in wrong.items())
     if manner == "later":
-        site.server.advance(seconds=5400)
+        server.advance(seconds=5400)
         accepted = {name: each[2] for name, each in crossed.items() if each[2] is not REFUSED and each[2].id}
         sure = {name: each for name, each in accepted.items() if crossed[name][3] != "competes"}
-        assert [name for name, each in sure.items() if site.find_end(each) != "done"] == []
+        assert [name for name, each in sure.items() if find_end(site, each) != "done"] == []
 
 
 @pytest.mark.sweep(1)
@@ -167,7 +144,7 @@ def test_table_has_every_endpoint_that_writes_a_version(site, monkeypatch):
     for number, (write, manner) in enumerate(writes):
         case = Case(site, number)
         case.start_gray()
-        attempt(write, case, **site.terms[manner])
+        write.attempt(case, **site.terms[manner])
     features = ("config", "keys", "changes", "review", "rollouts")
     modules = [it for each in FEATURES for it in each.endpoints if it.__name__.split(".")[2] in features]
     endpoints = [it for each in modules for it in vars(each).values() if isinstance(it, Endpoint) and it.handler]
