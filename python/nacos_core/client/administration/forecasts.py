@@ -8,10 +8,9 @@ import msgspec
 
 from nacos_core.client.administration.remote import CHANGE_PATH, encode
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotFound, Unreachable
+from nacos_core.client.errors import NotFound
 from nacos_core.client.http.api import AdminApi
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
-from nacos_core.errors import OutcomeUnknown
 from nacos_core.results.meetings import Forecast, Meeting
 
 _PART_BYTES_MAX: Final = 8 * 1024 * 1024
@@ -38,8 +37,6 @@ async def foresee(
             )
         except NotFound:
             return None
-        except OutcomeUnknown as error:  # this request only reads
-            raise Unreachable(f"nothing was changed, because the forecast failed: {error}") from None
         found = decode(answer, Forecast)
         meetings |= {(each.id, each.item): each for each in found.meetings}
         is_unchanged, refusal = is_unchanged and found.is_unchanged, refusal or found.refusal

@@ -10,10 +10,9 @@ from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan
 from nacos_core.client.administration.notes import format_time
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import AnyServer
-from nacos_core.client.errors import NotFound, Unreachable
+from nacos_core.client.errors import NotFound
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
-from nacos_core.errors import OutcomeUnknown
 from nacos_core.results.applies import Action, DriftedItem, FoundDrift, ServerChange, Standings, VersionStanding
 
 _CODE_CHARACTERS: Final = 8
@@ -97,10 +96,6 @@ async def find_drift(server: AnyServer, plan: Plan, *, is_author: bool) -> Drift
             found = decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, body), Standings)
         except NotFound:
             return Drift(plan, [], {}, "this server has an older version")
-        except OutcomeUnknown as error:  # this request only reads
-            raise Unreachable(
-                f"nothing was changed, because the comparison with the last apply failed: {error}"
-            ) from None
         if not found.is_recorded:
             return Drift(plan, [], {}, "the cluster records applies of folders only after `cluster finish-upgrade`")
         standings += found.versions
