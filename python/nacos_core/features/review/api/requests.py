@@ -17,6 +17,7 @@ from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
 from nacos_core.features.review.api.viewers import build_viewer
+from nacos_core.features.review.bases import check_early_renewal
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.review.edits import find_running
