@@ -2,10 +2,11 @@ import { render } from "preact";
 import { signal } from "@preact/signals";
 import { VIEWS } from "./all_views";
 import { Failure, toApiError } from "./components/data";
+import { toastError } from "./components/dialog";
 import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
-import { type ApiError, useForce, useReview } from "./api/client";
+import { type ApiError, useForce, useReceipts, useReview } from "./api/client";
 import { START } from "./views";
 import "./styles/base.css";
 import "./styles/components.css";
@@ -24,6 +25,7 @@ function Root() {
 
 useReview(async (...given) => (await import("./views/publish/offer")).offerReview(...given));
 useForce(async (refusal) => (await import("./views/values/force")).offerForce(refusal));
+useReceipts((receipt) => void import("./views/meetings/receipt").then((loaded) => loaded.showReceipt(receipt)).catch(toastError));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();
 // The view is loaded beside the session, not after it.

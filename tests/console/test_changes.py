@@ -156,6 +156,7 @@ def test_hidden_value_says_so_before_and_after_its_change(node: NodeProcess, ope
     warning = "Clients of the gray release percent will not get this change"
     page = open_view(f"value?namespace={namespace}&name=host")
     page.get_by_role("button", name="Change").click()
+    page.locator("dialog").get_by_role("textbox").first.fill("db2")
     expect(page.locator("dialog")).to_contain_text(warning)
     call_http(node.port, "POST", VALUE, form={"namespaceId": namespace, "name": "host", "value": "db2"})
     page.goto(f"http://{node.address}/nacos/ui/changes?namespace={namespace}&show=values")
@@ -218,7 +219,7 @@ def test_rollout_is_aborted_from_its_link(guarded: NodeProcess, accounts: Accoun
     page = open_view(f"change?id=rollout-{started['id']}", guarded)
     log_in(page, ann)
     expect(page.locator(".removed, .added")).to_have_text(["-port: 1", "+port: 2"])
-    expect(page.locator(".gray-notice li")).to_have_text([re.compile("gray release beta will not get this change")])
+    expect(page.locator(".meetings li")).to_have_text([re.compile("gray release beta will not get this change")])
     page.get_by_role("button", name="Abort").click()
     page.locator("dialog").get_by_role("button", name="Abort").click()
     expect(page.get_by_role("article").get_by_role("status")).to_have_text("Aborted")

@@ -97,11 +97,11 @@ def test_dialogs_name_the_clients_that_miss_a_change(node: NodeProcess, open_vie
         check_dialog("Publish changes", " and will not get this")
 
 
-def test_failed_search_for_releases_is_not_taken_for_none(node: NodeProcess, open_view: OpenView) -> None:
+def test_failed_forecast_is_not_taken_for_none(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("unknown")
     publish(node, namespace, "a.yaml")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml")
-    page.route("**/gray/versions?*", lambda route: route.fulfill(status=503, body="busy"), times=1)
+    page.route("**/change/forecast?*", lambda route: route.fulfill(status=503, body="busy"), times=1)
     page.get_by_role("button", name="Delete").click()
     expect(page.locator("dialog")).to_contain_text("The check failed: busy")
 

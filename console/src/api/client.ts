@@ -72,6 +72,9 @@ const REVIEW_NEEDED = 20403;
 const REVIEW_HEADER = "Nacos-Review";
 const TEXT_UNFIT = 20422;
 const FORCE_HEADER = "Nacos-Force";
+const RECEIPT_HEADER = "Nacos-Receipt";
+/** How long an answer may wait for a slow warning. */
+const RECEIPT_WAIT_MS = 2500;
 const LOGIN_NEEDED = /^(user not found!|token expired!|token invalid!|unknown user!)$/i;
 
 interface Login {
@@ -106,6 +109,18 @@ export function useForce(given: OfferForce): void {
   offerForce = given;
 }
 
+/** Shows the meetings and the warnings of a write. */
+type ShowReceipt = (receipt: unknown) => void;
+let showReceipt: ShowReceipt = () => undefined;
+
+export function useReceipts(given: ShowReceipt): void {
+  showReceipt = given;
+}
+
+function noteReceipt(receipt?: { meetings?: unknown[]; warnings?: unknown[] }): void {
+  if (receipt?.meetings?.length || receipt?.warnings?.length) showReceipt(receipt);
+}
+
 type Values = Record<string, string | number | boolean | undefined>;
 
 function encode(values: object): URLSearchParams {
@@ -126,6 +141,7 @@ export async function send(method: string, path: string, init: RequestInit = {},
   if (token) headers.set("accessToken", token);
   // Other sites cannot send this header, so the node knows its own pages even if a proxy changes `Host`.
   headers.set("X-Nacos-Console", "1");
+  if (!isRead) headers.set(RECEIPT_HEADER, String(RECEIPT_WAIT_MS));
   const controller = new AbortController();
   const { signal } = controller;
   const timer = isRead ? setTimeout(() => controller.abort(), READ_TIMEOUT_MS) : undefined;
@@ -142,6 +158,7 @@ export async function send(method: string, path: string, init: RequestInit = {},
   }
   if (response.status === SUBMITTED) {
     const { code, message, data } = await response.json();
+    noteReceipt(data);
     throw new ApiError(response.status, code, message, data.id);
   }
   if (response.ok) return response;
@@ -193,6 +210,7 @@ async function read(response: Response): Promise<unknown> {
     const detail = body.data?.detail ?? body.data; // imports and clones have an object
     throw new ApiError(response.status, body.code, typeof detail === "string" && detail ? detail : body.message);
   }
+  noteReceipt(body.change);
   return body.data;
 }
 

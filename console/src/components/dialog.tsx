@@ -99,12 +99,18 @@ export function confirm(asked: Question): Promise<boolean> {
 /** A dialog that belongs to no view. A root of its own would repeat the ids of the page, and so lose its labels. */
 export const globalDialog = signal<ComponentChildren>(undefined);
 
-interface Message {
+interface ToastOptions {
+  /** Shown before the text. */
+  title?: string;
+  /** Shown after the text. */
+  details?: ComponentChildren;
+  isError?: boolean;
+  isWarning?: boolean;
+}
+
+interface Message extends ToastOptions {
   id: number;
   text: string;
-  /** Shown before the text. */
-  title: string | undefined;
-  isError: boolean;
   /** The dialog that shows this error while it is open. It covers everything else. */
   dialog: string | undefined;
 }
@@ -112,12 +118,12 @@ interface Message {
 const messages = signal<readonly Message[]>([]);
 const SHOWN_MS = 5000;
 
-/** Show a short message. Errors stay until they are closed. */
-export function toast(text: string, { isError = false, title }: { isError?: boolean; title?: string } = {}): void {
-  const dialog = isError ? opened.peek().at(-1) : undefined;
-  const message = { id: Date.now() + Math.random(), text, title, isError, dialog };
+/** Show a short message. Errors and warnings stay until they are closed. */
+export function toast(text: string, options: ToastOptions = {}): void {
+  const dialog = options.isError ? opened.peek().at(-1) : undefined;
+  const message = { ...options, id: Date.now() + Math.random(), text, dialog };
   messages.value = [...messages.value.slice(-3), message];
-  if (!message.isError) setTimeout(() => closeMessage(message.id), SHOWN_MS);
+  if (!message.isError && !message.isWarning) setTimeout(() => closeMessage(message.id), SHOWN_MS);
 }
 
 /** Show the error of a failed action. */
@@ -154,13 +160,14 @@ function DialogErrors({ id }: { id: string }) {
   return <>{messages.value.filter((each) => each.dialog === id).map(showMessage)}</>;
 }
 
-function showMessage({ id, text, title, isError }: Message) {
+function showMessage({ id, text, title, details, isError, isWarning }: Message) {
   return (
-    <div key={id} class={isError ? "toast error" : "toast"} role={isError ? "alert" : undefined}>
-      <span>
+    <div key={id} class={isError ? "toast error" : isWarning ? "toast warn" : "toast"} role={isError ? "alert" : undefined}>
+      <div>
         {title && <strong>{title}</strong>}
         {isError ? <WithCode text={text} /> : text}
-      </span>
+        {details}
+      </div>
       <IconButton icon="close" label={t("close")} onClick={() => closeMessage(id)} />
     </div>
   );

@@ -11,8 +11,6 @@ export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
-  list_large: "实例列表接近客户端的大小上限",
-  list_too_large: "实例列表超过客户端的大小上限",
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
   application_refused: "有应用的请求反复被拒绝（{reason}）：运行 `nacos-core access report` 查看是哪个应用",
   audit_short: "审计日志即将写满，之后写入最多的用户的记录会在保留期结束前被删除：请把 audit.jsonl 发送到日志收集系统，或调低 --config-history-days",
@@ -38,6 +36,8 @@ const CHINESE: Record<string, string> = {
   history_short: "存储的数据连同历史已超过其内存份额的 80%，达到 100% 后写入最多的用户的历史会在保留期结束前被删除：请调低 --config-history-days，或提高{owner}的内存上限",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",
   link_broken: "成员 {first} 与 {second} 无法互通：请修复两者之间的网络",
+  list_large: "{service}的实例列表已接近 gRPC 客户端可接收的大小上限：请精简实例的元数据，或拆分该服务",
+  list_too_large: "{service}的实例列表已超过 gRPC 客户端可接收的大小上限，订阅者只能保留旧列表或没有列表：请精简实例的元数据，或拆分该服务",
   lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
   member_missing: "成员 {first} 没有响应：请启动它、修复到它的网络，或将其移除",
   member_without_vote: "成员 {first} 没有投票权：同步完成后即可获得；若持续如此，请查看其日志",
@@ -69,6 +69,7 @@ const CHINESE: Record<string, string> = {
 
 /** The node adds this remedy to several kinds if a standby site exists. */
 const PROMOTION = /`nacos-core cluster promote \S+ --force`/;
+const SERVICE = /^the instance list of (\S+) in namespace (\S+)/;
 
 function describe({ kind, text, members, origin }: Trouble): string {
   let chinese = CHINESE[kind];
@@ -77,7 +78,9 @@ function describe({ kind, text, members, origin }: Trouble): string {
   if (promotion && !chinese.includes("--force")) chinese += `；若主站点已失去多数，请在备用站点运行 ${promotion[0]}`;
   const [first = "", second = ""] = members;
   const reason = /\((.*)\)/.exec(text)?.[1] ?? "";
-  const values = { reason, first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
+  const [, name, namespace] = SERVICE.exec(text) ?? [];
+  const service = name ? `命名空间 ${namespace} 中 ${name} ` : "某个服务（运行 `nacos-core status` 查看）";
+  const values = { service, reason, first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);
 }
 

@@ -8,7 +8,6 @@ import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { PublishDialog } from "../publish/dialog";
 import { CHANGE, type Change, type Details, namesOf } from "./changes";
-import { Releases } from "./releases";
 import { t } from "./texts";
 
 const OBSTACLES = {
@@ -48,12 +47,12 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
           isDangerous
           hasSteps={configs.some((each) => !each.grayName && each.operation !== "I")}
           hasTime={change.kind !== "instance"}
+          foresee={({ terms }) => api.post(`${CHANGE}/undo`, { id: change.changeId, dryRun: true, ...terms })}
           onPublish={takeBack}
           onClose={close}
         >
           <p>{t("takeBackText")}</p>
           {change.kind === "apply" && !change.undoes && <p class="muted">{t("fromGit")}</p>}
-          <Releases change={change} isUndo />
         </PublishDialog>
       )}
     </>

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { address, href, namespace, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
 import { changedAttributes, currentVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
+import { foreseeApply } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
@@ -15,7 +16,6 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may, readsAll, session } from "../../session";
 import { Comparison } from "../configs/comparison";
-import { findGrayReleases, GrayNotice, type GrayReleases } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { Keys } from "./keys";
 import { loadPairs, loadValuePairs, type Pair, type State } from "./pairs";
@@ -217,21 +217,24 @@ async function loadCopy({ here, there }: Sides, pair: Pair) {
 
 /** Copy the selected configurations from here to there, in one apply. What happens to each is shown first. */
 function CopyBar({ here, there, selection, onEnd }: CopyProps) {
-  const [releases, setReleases] = useState<GrayReleases>();
+  const [isAsking, setIsAsking] = useState(false);
   const selected = [...selection.value.values()];
   const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
   if (!selected.length) return null;
   const flattened = copied.filter((pair) => pair.isTemplate.there && !pair.isTemplate.here);
   const targets = copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }));
-  const review = async () => setReleases(await findGrayReleases(targets));
+  const loadCopies = async () => {
+    const copies = [];
+    for (const pair of copied) copies.push(await loadCopy({ here, there }, pair));
+    return copies;
+  };
   const copy = async ({ terms, plan }: Publishing) => {
-    const publish = [];
-    for (const pair of copied) publish.push(await loadCopy({ here, there }, pair));
+    const publish = await loadCopies();
     if (plan) return startRollout({ publish }, plan, terms);
     await api.postJson("/nacos/v3/console/cs/apply", { publish }, terms);
     toast(t("copied", { count: copied.length }));
     selection.value = new Map();
-    setReleases(undefined);
+    setIsAsking(false);
     return onEnd();
   };
   return (
@@ -239,12 +242,12 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
       {t("selected", { count: selected.length })}
       <span class="space" />
       {may("w", "config", there) && (
-        <ActionButton text={t("copyTo", { name: there })} kind="primary" isDisabled={!copied.length} onClick={review} />
+        <ActionButton text={t("copyTo", { name: there })} kind="primary" isDisabled={!copied.length} onClick={() => setIsAsking(true)} />
       )}
       <button type="button" onClick={() => (selection.value = new Map())}>
         {t("clear")}
       </button>
-      {releases && (
+      {isAsking && (
         <PublishDialog
           title={t("copyTitle", { count: copied.length, here, there })}
           places={targets}
@@ -252,10 +255,10 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
           message={t("copyMessage", { here })}
           hasSteps
           isDangerous={flattened.length > 0}
+          foresee={async (how) => foreseeApply({ publish: await loadCopies() }, how)}
           onPublish={copy}
-          onClose={() => setReleases(undefined)}
+          onClose={() => setIsAsking(false)}
         >
-          <GrayNotice of={releases} />
           {flattened.length > 0 && (
             <p class="notice" role="alert">
               {t("flattens", { count: flattened.length, names: flattened.map((pair) => pair.dataId).join(", ") })}

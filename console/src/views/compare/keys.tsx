@@ -3,13 +3,13 @@
 import { useState } from "preact/hooks";
 import { api, type Data } from "../../api/client";
 import { type Publishing, startRollout } from "../../api/configs";
+import { foreseeApply } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { toast } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { Checkbox } from "../../components/fields";
 import { may } from "../../session";
-import { findGrayReleases, GrayNotice } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { hasMask } from "../values/values";
 import { t } from "./texts";
@@ -101,13 +101,13 @@ async function loadPreview(of: KeysProps["of"], chosen: readonly string[]) {
   const place = { namespaceId: of.target, groupName: of.groupName, dataId: of.dataId };
   const { keys, promoted, obstacle } = await api.search(KEYS, { ...toForm(of), keys: JSON.stringify(chosen) });
   if (!promoted) throw new Error(obstacle);
-  return { ...promoted, keys, place, releases: await findGrayReleases([place]) };
+  return { ...promoted, keys, place };
 }
 
 function CopyDialog({ of, preview, onCopied, onClose }: KeysProps & { preview: Preview; onClose: () => void }) {
   const { keys, place, content, type, revision, isTemplate } = preview;
+  const publish = [{ ...place, content, type, revision, attributes: { values: String(isTemplate) } }];
   const copy = async ({ terms, plan }: Publishing) => {
-    const publish = [{ ...place, content, type, revision, attributes: { values: String(isTemplate) } }];
     if (plan) return startRollout({ publish }, plan, terms);
     await api.postJson("/nacos/v3/console/cs/apply", { publish }, terms);
     toast(t("copied", { count: keys.length }));
@@ -122,10 +122,10 @@ function CopyDialog({ of, preview, onCopied, onClose }: KeysProps & { preview: P
       message={t("copyMessage", { here: of.source })}
       hasSteps
       isWide
+      foresee={(how) => foreseeApply({ publish }, how)}
       onPublish={copy}
       onClose={onClose}
     >
-      <GrayNotice of={preview.releases} />
       {keys.some((each) => hasMask(each.source ?? "")) && <p class="notice">{t("keysHaveSecret", { name: of.target })}</p>}
       {isTemplate && <p class="muted">{t("templatesText", { name: of.target })}</p>}
       <Difference labels={[of.target, t("isNew")]} before={preview.hiddenBefore} after={preview.hiddenAfter} type={type} />

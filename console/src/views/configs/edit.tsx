@@ -14,7 +14,6 @@ import { Time } from "../../components/time";
 import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
 import { Trouble } from "../changes/trouble";
-import { findGrayReleases, type GrayReleases } from "../gray/notice";
 import { TemplateEditor } from "../values/template_editor";
 import { languageOf } from "./comparison";
 import { Encryption } from "./notices";
@@ -42,7 +41,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
   const [reviewed, setReviewed] = useState<Editing & Situation & { round: number }>();
   const [round, setRound] = useState(0);
   const [message, setMessage] = useState("");
-  const [ending, setEnding] = useState<GrayReleases>();
+  const [isRemoving, setIsRemoving] = useState(false);
   const isNew = !opened.dataId;
   const mayWrite = may("w", "config");
   const mayEdit = mayWrite && (!base.isHidden || mayReveal(base));
@@ -109,7 +108,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         )}
         <span class="space" />
         {!isNew && <ConfigTabs group={name.groupName} name={name.dataId} current="config" />}
-        {mayWrite && !isNew && <ActionButton text={t("remove")} icon="trash" onClick={() => findGrayReleases([name]).then(setEnding)} />}
+        {mayWrite && !isNew && <ActionButton text={t("remove")} icon="trash" onClick={() => setIsRemoving(true)} />}
         {mayWrite && <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !isComplete} onClick={review} />}
       </header>
       {!isNew && <Trouble name={name} />}
@@ -166,7 +165,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         onChange={(content) => change(() => ({ content }))}
         isReadOnly={!mayEdit || base.isHidden || Boolean(draft.encryptedDataKey)}
       />
-      {ending && <Removal keys={[name]} releases={ending} onRemove={remove} onClose={() => setEnding(undefined)} />}
+      {isRemoving && <Removal keys={[name]} onRemove={remove} onClose={() => setIsRemoving(false)} />}
       {reviewed && (
         <Review
           key={reviewed.round}

@@ -15,7 +15,6 @@ import { type Column, type Selection, Table, useSelection } from "../../componen
 import { Time } from "../../components/time";
 import { may } from "../../session";
 import { type Troubles, TroubleTags, Unknown, useTroubles } from "../changes/trouble";
-import { findGrayReleases, type GrayReleases } from "../gray/notice";
 import { exportConfigs } from "../transfer/archives";
 import { Removal } from "./removal";
 import { t } from "./texts";
@@ -190,7 +189,7 @@ function columnsOf(hasNamespace: boolean, troubles: Troubles | undefined): Colum
 }
 
 function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: () => void }) {
-  const [ending, setEnding] = useState<GrayReleases>();
+  const [isRemoving, setIsRemoving] = useState(false);
   const count = selection.value.size;
   if (!count) return null;
   const ids = [...selection.value.values()].map((each) => each.id);
@@ -202,7 +201,7 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
     } finally {
       onRemoved(); // a failure may have come after the first removals
     }
-    setEnding(undefined);
+    setIsRemoving(false);
     clear();
   };
   return (
@@ -212,11 +211,11 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
       {may("r", "config") && (
         <ActionButton text={t("export")} icon="download" onClick={() => exportConfigs({ ids: ids.join() })} />
       )}
-      {may("w", "config") && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={() => findGrayReleases(keys).then(setEnding)} />}
+      {may("w", "config") && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={() => setIsRemoving(true)} />}
       <button type="button" onClick={clear}>
         {t("clear")}
       </button>
-      {ending && <Removal keys={keys} releases={ending} onRemove={remove} onClose={() => setEnding(undefined)} />}
+      {isRemoving && <Removal keys={keys} onRemove={remove} onClose={() => setIsRemoving(false)} />}
     </div>
   );
 }

@@ -1,18 +1,17 @@
-import type { ConfigKey, Terms } from "../../api/configs";
+import { type ConfigKey, keyOf, type Terms } from "../../api/configs";
+import { foreseeApply } from "../../api/forecasts";
 import { toast } from "../../components/dialog";
-import { GrayNotice, type GrayReleases } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 
 interface RemovalProps {
   keys: readonly ConfigKey[];
-  releases: GrayReleases;
   onRemove: (terms: Terms) => Promise<void>;
   onClose: () => void;
 }
 
 /** Ask before configurations are deleted. */
-export function Removal({ keys, releases, onRemove, onClose }: RemovalProps) {
+export function Removal({ keys, onRemove, onClose }: RemovalProps) {
   const [first] = keys;
   const count = keys.length;
   return (
@@ -21,11 +20,11 @@ export function Removal({ keys, releases, onRemove, onClose }: RemovalProps) {
       places={keys}
       action={t("remove")}
       isDangerous
+      foresee={(how) => foreseeApply({ remove: keys.map((each) => ({ ...keyOf(each), revision: "" })) }, how)}
       onPublish={({ terms }) => onRemove(terms).then(() => toast(t("removed", { count })))}
       onClose={onClose}
     >
       <p>{t("removeText", { count })}</p>
-      <GrayNotice of={releases} isRemoval />
     </PublishDialog>
   );
 }

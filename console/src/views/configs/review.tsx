@@ -11,7 +11,7 @@ import {
   type Publishing,
   publishContent,
 } from "../../api/configs";
-import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
+import { foreseeContent } from "../../api/forecasts";
 import { PublishDialog } from "../publish/dialog";
 import { Changes } from "./changes";
 import { Comparison, languageOf } from "./comparison";
@@ -29,15 +29,14 @@ export interface Editing {
 /** The state of a configuration on the node. */
 export interface Situation {
   current: ConfigVersion | null;
-  releases: GrayReleases;
 }
 
 /** `seen` is the version on the screen. If it is plain, the review shows the secrets of any other, so that is recorded. */
 export async function loadSituation(name: ConfigKey, seen: ConfigVersion | null): Promise<Situation> {
   const secrets = seen?.isHidden ? "hide" : "plain";
-  const [found, releases] = await Promise.all([findPublished(name, secrets), findGrayReleases([name])]);
+  const found = await findPublished(name, secrets);
   const current = found && secrets === "plain" && !found.isHidden && found.md5 !== seen?.md5 ? await findPublished(name, "reveal") : found;
-  return { current, releases };
+  return { current };
 }
 
 interface ReviewProps extends Editing, Situation {
@@ -55,7 +54,7 @@ interface ReviewProps extends Editing, Situation {
 }
 
 export function Review(props: ReviewProps) {
-  const { name, base, draft, current, releases, message, isRepeated, onMessage, onClose, onOutdated, onPublished } = props;
+  const { name, base, draft, current, message, isRepeated, onMessage, onClose, onOutdated, onPublished } = props;
   const isNew = !base.md5;
   const merged = useMemo(
     () => (current && !isNew && !isSameVersion(base, current) ? merge(base, draft, current) : undefined),
@@ -85,14 +84,14 @@ export function Review(props: ReviewProps) {
   /** A merge becomes the draft only when it is complete, so that closing the dialog loses nothing. */
   const editing = (): Editing =>
     obstacle || !isDecided ? { base, draft } : { base: merged && current ? current : base, draft: version };
+  /** While secrets are hidden, only attributes have changed. */
+  const loadPlain = async () => (base.isHidden ? await findPublished(name, "plain") : null) ?? version;
   const publish = async (how: Publishing) => {
-    // The md5 protects only the content, so the attributes and the gray releases are compared here.
+    // The md5 protects only the content, so the attributes are compared here.
     const now = await loadSituation(name, current);
-    if (!isSameVersion(now.current, current) || hasNewRelease(releases, now.releases)) return onOutdated(editing(), now);
+    if (!isSameVersion(now.current, current)) return onOutdated(editing(), now);
     try {
-      // While secrets are hidden, only attributes have changed.
-      const plain = base.isHidden ? await findPublished(name, "plain") : null;
-      const rollout = await publishContent(name, plain ?? version, current, changedAttributes(current, version), how);
+      const rollout = await publishContent(name, await loadPlain(), current, changedAttributes(current, version), how);
       if (rollout) return rollout;
     } catch (error) {
       if (!isChangedByOthers(error)) throw error;
@@ -119,6 +118,8 @@ export function Review(props: ReviewProps) {
       isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
       message={message}
       onMessage={onMessage}
+      foresee={obstacle ? undefined : async (how) => foreseeContent(name, await loadPlain(), changedAttributes(current, version), how)}
+      inputs={[version.content]}
       onPublish={publish}
       onClose={() => onClose(editing())}
     >
@@ -129,7 +130,6 @@ export function Review(props: ReviewProps) {
       )}
       {!obstacle && (
         <>
-          <GrayNotice of={releases} />
           {merged && <Changes changes={merged.changes} author={author} choices={choices} onChoose={choose} />}
           {isDecided && (
             <>

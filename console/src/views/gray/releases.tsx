@@ -3,7 +3,8 @@
 import { useState } from "preact/hooks";
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isChangedByOthers, type Terms } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isChangedByOthers, type Publishing, type Terms } from "../../api/configs";
+import { foreseeContent } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Empty, Show, useData } from "../../components/data";
@@ -13,9 +14,9 @@ import { fullTime, Time } from "../../components/time";
 import { may } from "../../session";
 import { Comparison } from "../configs/comparison";
 import { SilentMembers } from "../delivery/silent";
+import { meetRelease } from "../meetings/meetings";
 import { PublishDialog } from "../publish/dialog";
 import { ReleaseForm } from "./form";
-import { findGrayReleases, GrayNotice, type GrayReleases } from "./notice";
 import { describeRelease, type GrayVersion, isStep, loadReleases, withFormalAttributes } from "./rules";
 import { t } from "./texts";
 import "./releases.css";
@@ -158,7 +159,6 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
 interface Review {
   of: GrayVersion;
   formal: ConfigVersion | null;
-  others: GrayReleases;
   isRepeated: boolean;
 }
 
@@ -167,14 +167,15 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
   const [shown, setShown] = useState<Review>();
   const review = async (isRepeated: boolean) => {
     const formal = await currentVersion(name, "hide"); // first: a change after it must not be missing in the warning
-    const [versions, all] = await Promise.all([
-      loadReleases(name, "hide"),
-      findGrayReleases([name]),
-    ]);
-    const of = versions.find((each) => each.release.grayName === grayName);
-    const others = { ...all, running: all.running.filter((each) => each.release.grayName !== grayName) };
-    setShown(of && { of, formal, others, isRepeated });
+    const of = (await loadReleases(name, "hide")).find((each) => each.release.grayName === grayName);
+    setShown(of && { of, formal, isRepeated });
     if (!of) throw new Error(t("gone", { name: grayName }));
+  };
+  /** A promotion publishes the content of its release, which therefore hides nothing. */
+  const foresee = async ({ version }: GrayVersion, how: Publishing) => {
+    const plain = version.isHidden ? (await loadReleases(name, "plain")).find((each) => each.release.grayName === grayName) : undefined;
+    const forecast = await foreseeContent(name, plain?.version ?? version, {}, how);
+    return { ...forecast, meetings: (forecast.meetings ?? []).filter((each) => each.id !== meetRelease(name, grayName).id) };
   };
   const promote = async ({ of, formal }: Review, terms: Terms) => {
     if ((await currentVersion(name, "hide"))?.md5 !== formal?.md5) return review(true);
@@ -199,6 +200,8 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
           isWide
           action={t("promote")}
           isRisky={Boolean(change)}
+          foresee={(how) => foresee(shown.of, how)}
+          inputs={[shown]}
           onPublish={({ terms }) => promote(shown, terms)}
           onClose={() => setShown(undefined)}
         >
@@ -212,7 +215,6 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
               {t("formalChanged", { author: change.user || t("someone"), time: fullTime(change.time) })}
             </p>
           )}
-          <GrayNotice of={shown.others} />
           <Comparison
             labels={[t("formal"), grayName]}
             before={shown.formal}

@@ -48,14 +48,6 @@ export const t = textsOf({
   labels: ["Label expression", "标签表达式"],
   labelsHelp: ["All parts must match. Only clients with gRPC have labels.", "所有条件都必须满足。仅 gRPC 客户端有标签。"],
   labelsOf: ["Clients with {labels}", "标签符合 {labels} 的客户端"],
-  loseIt: [
-    "{count} of {all} {all:client|clients} {has|have} the gray release {name}, which will end too.",
-    "{all} 个客户端中有 {count} 个使用灰度发布 {name}，该灰度发布也将结束。",
-  ],
-  missIt: [
-    "{count} of {all} {all:client|clients} {has|have} the gray release {name} and will not get this change.",
-    "{all} 个客户端中有 {count} 个使用灰度发布 {name}，不会收到此更改。",
-  ],
   more: ["and {count} more", "还有 {count} 个"],
   name: ["Name", "名称"],
   namespace: ["Namespace", "命名空间"],
@@ -80,11 +72,6 @@ export const t = textsOf({
   share: ["Percentage of the clients", "客户端百分比"],
   shareHelp: ["Clients that have it keep it when you increase this.", "提高百分比时，已获得的客户端保持不变。"],
   showRollout: ["Show the rollout", "查看分批发布"],
-  someLoseIt: ["The gray release {name} will end too.", "灰度发布 {name} 也将结束。"],
-  someMissIt: [
-    "Clients of the gray release {name} will not get this change.",
-    "灰度发布 {name} 的客户端不会收到此更改。",
-  ],
   someone: ["Someone", "有人"],
   stepOf: ["{share} % of the clients, as a step of a rollout", "{share}% 的客户端（分批发布的当前步骤）"],
   tag: ["Tag", "标记"],
@@ -92,9 +79,5 @@ export const t = textsOf({
   tagOf: ["Clients with the tag {tag}", "标记为 {tag} 的客户端"],
   title: ["Gray releases", "灰度发布"],
   toConfigs: ["Show configurations", "查看配置"],
-  unknownReleases: [
-    "A gray release may keep this change from some clients. The check failed: {reason}",
-    "灰度发布可能使部分客户端收不到此更改。检查失败：{reason}",
-  ],
   wouldGetIt: ["{count} of {all} connected clients would get it", "{all} 个在线客户端中有 {count} 个将获得此版本"],
 });

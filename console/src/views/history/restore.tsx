@@ -13,13 +13,13 @@ import {
   type Publishing,
   publishContent,
 } from "../../api/configs";
+import { foreseeContent } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { Checkbox } from "../../components/fields";
 import { fullTime } from "../../components/time";
 import { Comparison, languageOf } from "../configs/comparison";
 import { findSyntaxError, SyntaxNotice } from "../configs/notices";
-import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { versionOf } from "./differences";
 import type { Change } from "./operation";
@@ -28,7 +28,6 @@ import { t } from "./texts";
 interface Review {
   current: ConfigVersion | null;
   restored: ConfigVersion;
-  releases: GrayReleases;
   hasConflict: boolean;
 }
 
@@ -42,27 +41,29 @@ function keepingSchema(restored: ConfigVersion, current: ConfigVersion | null): 
 export function Restore({ name, change, reload }: { name: ConfigKey; change: Change; reload: () => void }) {
   const [shown, setShown] = useState<Review>();
   const [isConfirmed, setIsConfirmed] = useState(false);
-  const load = async () => {
-    const [current, releases] = await Promise.all([currentVersion(name, "hide"), findGrayReleases([name])]);
-    return { current, releases };
-  };
+  const load = () => currentVersion(name, "hide");
+  const loadPlain = async ({ current, restored }: Review) =>
+    keepingSchema(restored.isHidden ? ((await versionOf(name, change.id, "plain")) ?? restored) : restored, current);
   const review = async () => {
     const restored = await versionOf(name, change.id, "hide");
     setIsConfirmed(false);
-    if (restored) setShown({ ...(await load()), restored, hasConflict: false });
+    if (restored) setShown({ current: await load(), restored, hasConflict: false });
   };
-  const restore = async ({ current, restored, releases }: Review, how: Publishing) => {
+  const foresee = async (review: Review, how: Publishing) => {
+    const version = await loadPlain(review);
+    return foreseeContent(name, version, changedAttributes(review.current, version), how);
+  };
+  const restore = async (review: Review, how: Publishing) => {
+    const { current, restored } = review;
     const now = await load(); // the md5 protects only the content
-    if (!isSameVersion(now.current, current) || hasNewRelease(releases, now.releases)) {
-      return setShown({ ...now, restored, hasConflict: true });
-    }
+    if (!isSameVersion(now, current)) return setShown({ current: now, restored, hasConflict: true });
     try {
-      const version = keepingSchema((await versionOf(name, change.id, "plain")) ?? restored, current);
+      const version = await loadPlain(review);
       const rollout = await publishContent(name, version, current, changedAttributes(current, version), how);
       if (rollout) return rollout;
     } catch (error) {
       if (!isChangedByOthers(error)) throw error;
-      return setShown({ ...(await load()), restored, hasConflict: true });
+      return setShown({ current: await load(), restored, hasConflict: true });
     }
     toast(t("restored", { name: name.dataId }));
     setShown(undefined);
@@ -82,6 +83,8 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
           hasSteps
           isRisky={Boolean(syntaxError)}
           isDisabled={endsTemplate && !isConfirmed}
+          foresee={(how) => foresee(shown, how)}
+          inputs={[shown]}
           onPublish={(how) => restore(shown, how)}
           onClose={() => setShown(undefined)}
         >
@@ -91,7 +94,6 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
             </p>
           )}
           <p>{t(change.operation === "D" ? "publishesRemoved" : "publishesAfter", { time: fullTime(change.time) })}</p>
-          <GrayNotice of={shown.releases} />
           <SyntaxNotice error={syntaxError} />
           {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}
           {endsTemplate && (

@@ -3,7 +3,7 @@
 import { api } from "../../api/client";
 import { type ConfigKey, parametersOf, type Publishing } from "../../api/configs";
 import { WithCode } from "../../components/with_code";
-import { findGrayReleases, GrayNotice } from "../gray/notice";
+import { otherWarnings } from "../meetings/receipt";
 import { PublishDialog } from "../publish/dialog";
 import { PatchLines } from "../review/request";
 import { type Drafts, KEY, toRequest } from "./drafts";
@@ -13,12 +13,11 @@ import "../review/review.css";
 export type Preview = Awaited<ReturnType<typeof loadPreview>>;
 
 export async function loadPreview(name: ConfigKey, drafts: Drafts) {
-  const [checked, releases] = await Promise.all([api.postJson(KEY, toRequest(drafts), { ...name, dryRun: true }), findGrayReleases([name])]);
-  return { ...checked, releases, drafts };
+  return { ...(await api.postJson(KEY, toRequest(drafts), { ...name, dryRun: true })), drafts };
 }
 
-export function publishKeys(name: ConfigKey, drafts: Drafts, { terms, plan }: Publishing) {
-  return api.postJson(KEY, { ...toRequest(drafts), ...(plan && { plan: parametersOf(plan) }) }, { ...name, ...terms });
+export function publishKeys(name: ConfigKey, drafts: Drafts, { terms, plan }: Publishing, dryRun?: true) {
+  return api.postJson(KEY, { ...toRequest(drafts), ...(plan && { plan: parametersOf(plan) }) }, { ...name, ...terms, dryRun });
 }
 
 interface ReviewProps {
@@ -31,7 +30,7 @@ interface ReviewProps {
 }
 
 export function Review({ name, preview, ...dialog }: ReviewProps) {
-  const { state, changes, difference, warnings, releases } = preview;
+  const { state, changes, difference, warnings, meetings = [], drafts } = preview;
   const isUnchanged = state === "unchanged";
   return (
     <PublishDialog
@@ -41,9 +40,9 @@ export function Review({ name, preview, ...dialog }: ReviewProps) {
       isWide
       hasSteps
       isDisabled={isUnchanged}
+      foresee={(how) => publishKeys(name, drafts, how, true)}
     >
-      <GrayNotice of={releases} />
-      {warnings.map((each) => (
+      {otherWarnings(warnings, meetings).map((each) => (
         <p key={each} class="notice" role="alert">
           <span>
             <WithCode text={each} />

@@ -54,7 +54,7 @@ export const t = textsOf({
   ],
   title: ["Overview", "概览"],
   tooMany: ["There are too many to list them all.", "数量过多，无法全部列出。"],
-  toRenew: ["Outdated: renew it", "已过期，请更新"],
+  toRenew: ["Outdated", "已过期"],
   toReview: ["Review it", "待您审核"],
   unchecked: ["This could not be checked: {parts}", "无法检查：{parts}"],
   waiting: ["Waiting for you", "待您处理"],

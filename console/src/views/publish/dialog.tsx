@@ -5,10 +5,12 @@ import { useEffect, useId, useState } from "preact/hooks";
 import { guardLeaving, open } from "../../address";
 import { ApiError } from "../../api/client";
 import type { Plan, Publishing, Terms } from "../../api/configs";
+import type { Foresee } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { Dialog } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { findProtected, mayOverride, type Place, refreshSession } from "../../session";
+import { useForecast } from "../meetings/forecast";
 import { FIRST_PLAN, PlanFields } from "./plan";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
@@ -40,6 +42,10 @@ interface PublishProps {
   /** The reason at first. `onMessage` lets it outlast the dialog. */
   message?: string;
   onMessage?: (message: string) => void;
+  /** Ask the node which open changes the write meets. The dialog shows them before it writes. */
+  foresee?: Foresee | undefined;
+  /** The parts of the write that the user can edit in the dialog. */
+  inputs?: readonly unknown[];
   /** Make one write. If it has started a rollout, return that. */
   onPublish: (how: Publishing) => Promise<{ changeId: string | null } | void>;
   onClose: () => void;
@@ -84,12 +90,20 @@ function Choices(props: PublishProps) {
   const isLater = when === "atTime" || atMs !== 0;
   const needsReason = needsReview || isLater;
   const isTooLong = [...changeMessage].length > CHARACTERS_MAX;
-  const isDisabled = Boolean(props.isDisabled) || isTooLong || (needsReason && !changeMessage.trim()) || (isLater && !atMs);
+  const lacksTime = isLater && !atMs;
+  const isDisabled = Boolean(props.isDisabled) || isTooLong || (needsReason && !changeMessage.trim()) || lacksTime;
 
-  const publish = (review?: Terms["review"]) => async () => {
-    const terms = { changeMessage, ...(review && { review }), ...(isLater && { reviewAt: atMs }) };
+  const mainReview = needsReview ? "open" : isLater ? "scheduled" : undefined;
+  const choicesWith = (review: Terms["review"]): Publishing => ({
+    terms: { changeMessage, ...(review && { review }), ...(isLater && { reviewAt: atMs }) },
+    plan: when === "inSteps" ? plan : undefined,
+  });
+  const forecast = useForecast(lacksTime ? undefined : props.foresee, choicesWith(mainReview), props.inputs ?? []);
+
+  const publish = (review: Terms["review"]) => async () => {
+    if (!(await forecast.isSeen(choicesWith(review)))) return;
     try {
-      const started = await onPublish({ terms, plan: when === "inSteps" ? plan : undefined });
+      const started = await onPublish(choicesWith(review));
       if (started?.changeId) follow("change", started.changeId);
     } catch (error) {
       if (!(review && error instanceof ApiError && error.isSubmitted)) throw error;
@@ -107,6 +121,7 @@ function Choices(props: PublishProps) {
   const action = needsReview ? t("submit") : isLater ? t("schedule") : when === "inSteps" ? t("start") : (props.action ?? t("publish"));
   return (
     <div class="publishing">
+      {forecast.notice}
       {needsReview && (
         <p class="notice">
           {t("isProtected")} {canOverride && t("overrideHelp")}
@@ -142,7 +157,7 @@ function Choices(props: PublishProps) {
             text={isRisky ? t("anyway", { action }) : action}
             kind={isRisky || (isDangerous && !needsReview) ? "danger" : "primary"}
             isDisabled={isDisabled}
-            onClick={publish(needsReview ? "open" : isLater ? "scheduled" : undefined)}
+            onClick={publish(mainReview)}
           />
         </div>
       </div>

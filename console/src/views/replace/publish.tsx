@@ -3,8 +3,8 @@
 import { useMemo } from "preact/hooks";
 import { ApiError, api, type Data } from "../../api/client";
 import { type ConfigKey, type ConfigVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
+import { foreseeApply } from "../../api/forecasts";
 import { findSyntaxError, SyntaxNotice } from "../configs/notices";
-import { GrayNotice, type GrayReleases } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 
@@ -14,7 +14,6 @@ export type Applied = Data<typeof APPLY, "post">;
 
 export interface Batch {
   changes: readonly { key: ConfigKey; before: ConfigVersion; content: string }[];
-  releases: GrayReleases;
 }
 
 interface PublishProps extends Batch {
@@ -31,16 +30,16 @@ function findNewErrors(changes: Batch["changes"]): string[] {
   });
 }
 
-export function PublishBatch({ changes, releases, onClose, onApplied }: PublishProps) {
+export function PublishBatch({ changes, onClose, onApplied }: PublishProps) {
   const errors = useMemo(() => findNewErrors(changes), [changes]);
+  const publish = changes.map(({ key, before, content }) => ({
+    ...key,
+    content,
+    type: before.type,
+    attributes: { values: String(isTemplate(before)) },
+    revision: before.revision,
+  }));
   const apply = async ({ terms, plan }: Publishing) => {
-    const publish = changes.map(({ key, before, content }) => ({
-      ...key,
-      content,
-      type: before.type,
-      attributes: { values: String(isTemplate(before)) },
-      revision: before.revision,
-    }));
     try {
       return plan ? await startRollout({ publish }, plan, terms) : onApplied(await api.postJson(APPLY, { publish }, terms));
     } catch (error) {
@@ -55,11 +54,11 @@ export function PublishBatch({ changes, releases, onClose, onApplied }: PublishP
       action={t("publish")}
       hasSteps
       isRisky={errors.length > 0}
+      foresee={(how) => foreseeApply({ publish }, how)}
       onPublish={apply}
       onClose={onClose}
     >
       <p>{t("publishText")}</p>
-      <GrayNotice of={releases} />
       <SyntaxNotice error={errors[0] && t("becomeInvalid", { count: errors.length, first: errors[0] })} />
     </PublishDialog>
   );

@@ -9,7 +9,6 @@ import { Empty } from "../../components/data";
 import { Checkbox, SelectField, TextField } from "../../components/fields";
 import { may } from "../../session";
 import { Hidden } from "../configs/secrets";
-import { findGrayReleases } from "../gray/notice";
 import { findMatches, type Match, type Mode, patternOf, replaceMatches } from "./matches";
 import { type Applied, type Batch, PublishBatch } from "./publish";
 import { t } from "./texts";
@@ -84,13 +83,13 @@ export default function Replace() {
     const kept = matches.filter((match) => !excluded.has(idOf(config, match)));
     return kept.length ? [{ config, matches: kept }] : [];
   });
-  const review = async () => {
+  const review = () => {
     const changes = chosen.map(({ config, matches }) => ({
       key: keyOf(config),
       before: config.version,
       content: replaceMatches(config.version.content, matches),
     }));
-    setBatch({ changes, releases: await findGrayReleases(changes.map((each) => each.key)) });
+    setBatch({ changes });
   };
   const showApplied = (summary: Applied) => {
     setApplied(summary);

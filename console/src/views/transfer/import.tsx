@@ -3,6 +3,7 @@ import { namespace } from "../../address";
 import { currentVersion } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
+import { toApiError } from "../../components/data";
 import { confirm, Dialog, toast, toastError } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { Choice } from "../../components/fields";
@@ -11,7 +12,8 @@ import { type Refusal, Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Hidden } from "../configs/secrets";
-import { findGrayReleases, GrayNotice } from "../gray/notice";
+import { findHidden, HiddenNotice } from "../gray/notice";
+import { UnknownMeetings } from "../meetings/meetings";
 import { importArchive, type Policy, type Preview, previewImport } from "./archives";
 import { t } from "./texts";
 
@@ -42,12 +44,15 @@ export function Import() {
   const importText = written.length === 1 ? t("importOne") : t("importMany", { count: written.length });
   const write = async () => {
     if (!chosen) return;
-    const releases = await findGrayReleases(written.map(({ groupName, dataId }) => ({ namespaceId, groupName, dataId })));
+    const releases = await findHidden(written.map(({ groupName, dataId }) => ({ namespaceId, groupName, dataId }))).then(
+      (hidden) => <HiddenNotice changes={hidden} />,
+      (error: unknown) => <UnknownMeetings reason={toApiError(error).message} />,
+    );
     const newCount = written.filter((each) => each.state === "new").length;
     const text = (
       <>
         <p>{t("importText", { count: newCount, replaced: written.length - newCount })}</p>
-        <GrayNotice of={releases} />
+        {releases}
       </>
     );
     if (!(await confirm({ title: importText, namespace: namespaceId, text, action: t("import") }))) return;

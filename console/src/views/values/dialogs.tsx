@@ -4,12 +4,12 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../../api/client";
 import { type Publishing, startRollout } from "../../api/configs";
+import { foreseeApply } from "../../api/forecasts";
 import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { referenceTo } from "../../components/references";
 import { fullTime } from "../../components/time";
 import { namespaceName, session } from "../../session";
-import { HiddenNotice } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 import { Users } from "./users";
@@ -37,6 +37,10 @@ interface SaveProps extends Ends {
 function SaveDialog({ title, action, value, change, users = [], isComplete, onClose, onDone, children }: SaveProps) {
   const { namespaceId, name } = value;
   const [revision] = useState(value.revision); // the page behind the dialog is updated
+  const { sharedWith, ...others } = change;
+  const wanted = { namespaceId, name, revision, ...others, ...(sharedWith !== undefined && { sharedWith: sharedWith.split(",").filter(Boolean) }) };
+  // An unchanged value may meet a rollout that will replace it.
+  const isValid = revision ? !isTooLong(change.value ?? "") : isComplete;
   const save = async ({ terms, plan }: Publishing) => {
     const { value: text, secret = false } = change;
     if (plan && text !== undefined) return startRollout({ values: [{ namespaceId, name, revision, value: text, secret }] }, plan, terms);
@@ -54,6 +58,8 @@ function SaveDialog({ title, action, value, change, users = [], isComplete, onCl
       action={action}
       hasSteps={users.length > 0 && (change.value !== undefined || !isComplete)}
       isDisabled={!isComplete}
+      foresee={isValid ? (how) => foreseeApply({ values: [wanted] }, how) : undefined}
+      inputs={[JSON.stringify(wanted)]}
       onPublish={save}
       onClose={onClose}
     >
@@ -70,7 +76,6 @@ function Touched({ details }: { details: Details }) {
     <div class="value-touched">
       <strong>{t("touches", { count })}</strong>
       <Users details={details} />
-      <HiddenNotice changes={details.users.map((each) => ({ ...each, releases: each.hiddenBy }))} />
     </div>
   );
 }
@@ -206,7 +211,16 @@ export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
       <Users details={details} hasLinks />
     </Dialog>
   ) : (
-    <PublishDialog title={title} namespaces={[namespaceId]} places={[]} action={t("remove")} isDangerous onPublish={remove} onClose={onClose}>
+    <PublishDialog
+      title={title}
+      namespaces={[namespaceId]}
+      places={[]}
+      action={t("remove")}
+      isDangerous
+      foresee={(how) => foreseeApply({ values: [{ namespaceId, name, revision, value: null }] }, how)}
+      onPublish={remove}
+      onClose={onClose}
+    >
       <p>{t("unused")}</p>
     </PublishDialog>
   );

@@ -1,0 +1,33 @@
+/** Shows what the node says after a write. No view needs to know of it. */
+
+import type { Meeting } from "../../api/forecasts";
+import { checked, fields, isFlag, isText, listOf, oneOf, optional } from "../../api/shapes";
+import { toast } from "../../components/dialog";
+import { WithCode } from "../../components/with_code";
+import { EFFECTS, isHarmless, Meetings } from "./meetings";
+import { t } from "./texts";
+
+const isMeeting = fields<Meeting & { text: string }>({ id: isText, item: isText, effect: oneOf(EFFECTS), isRollout: isFlag, text: isText });
+const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)) });
+
+/** Return the warnings that do not repeat a meeting. */
+export function otherWarnings(warnings: readonly string[], meetings: readonly { text: string }[]): string[] {
+  return warnings.filter((text) => !meetings.some((each) => each.text === text));
+}
+
+export function showReceipt(receipt: unknown): void {
+  const found = checked(isReceipt, receipt);
+  const meetings = found.meetings ?? [];
+  const warnings = otherWarnings(found.warnings ?? [], meetings);
+  const details = (
+    <>
+      {meetings.length > 0 && <Meetings of={meetings} />}
+      {warnings.map((each) => (
+        <p key={each}>
+          <WithCode text={each} />
+        </p>
+      ))}
+    </>
+  );
+  toast("", { title: t("receipt"), details, isWarning: warnings.length > 0 || !meetings.every(isHarmless) });
+}
