@@ -63,7 +63,7 @@ def test_release_is_started_widened_and_promoted(commands: Commands) -> None:
         "grayName": "percent",
         "md5": md5,
         "state": "done",
-        "changeId": "change-4",
+        "changeId": "change-6",  # its two events come first
     }
     assert (commands.succeed("get", "a.yaml"), commands.json("gray", "list", "a.yaml")) == ("v: 2", [])
     rows = [line.split("  ") for line in commands.succeed("history", "a.yaml").splitlines()[1:]]

@@ -219,7 +219,7 @@ def test_approved_removal_ends_the_releases_that_its_request_names() -> None:
         team = Team(running.port)
         team.force("threads: 9\n", betaIps=INSIDE)
         opened = team.ann.publish("threads: 2\n", review="open", changeMessage="fix")
-        assert "the clients of 1 gray release will not get the change" in opened.json["message"]
+        assert "the gray release beta is running, and its clients do not get" in opened.json["message"]
         assert team.bob.show(id_of(opened))["changes"][0]["runningReleases"] == ["beta"]
         assert team.bob.show(team.ann.request("threads: 3\n", betaIps=INSIDE))["changes"][0]["runningReleases"] == []
         id = id_of(team.ann.ask("DELETE", CONFIG, **KEY, review="open", changeMessage="unused"))

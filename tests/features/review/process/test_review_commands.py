@@ -158,7 +158,8 @@ def test_hidden_fix_is_named_to_author_and_reviewer(shell: Shell) -> None:
     id = shell.request("config set a.yaml", "threads: 2")
     shell.do("nacos", "config gray start a.yaml", "threads: 9", "--percent", "100", "--override", "trial")
     warning = f"the gray release percent of {shell.namespace}/DEFAULT_GROUP/a.yaml runs, and its clients do not get"
-    assert "1 gray release will not get" in shell.do("ann", "config set a.yaml", "threads: 3", "--review", "fix")
+    answer = shell.do("ann", "config set a.yaml", "threads: 3", "--review", "fix")
+    assert "the gray release percent is running, and its clients do not get" in answer
     assert warning in shell.do("bob", f"review show {id}")
     code, _, errors = shell.run("bob", f"review approve {id} --revision 1")
     assert (code, warning in errors) == (0, True)
