@@ -15,6 +15,7 @@ from nacos_core.server.standing.pauses import Pauses
 from support import stopped
 from support.commands import Commands
 from support.patience import PATIENCE_S
+from support.terminals import type_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -90,6 +91,9 @@ def test_reads_without_a_leader_work_and_warn(cluster: Cluster, folder: Path, tm
     for code, text, words in reads:
         printed = commands.run(*words)
         assert (printed.code, text in printed.out, printed.err.count(WARNING)) == (code, True, 1), (words, printed)
+
+    typed = type_in(f"config get app.yaml --server {cluster.addresses[0]}")
+    assert (typed.code, "pool: " in typed.out, typed.err.count(WARNING)) == (0, True, 1)
 
     with nacos_core.connect(cluster.addresses[0], request_timeout_seconds=PATIENCE_S) as client:
         assert [each for each in client.config.plan(folder).warnings if WARNING in each]

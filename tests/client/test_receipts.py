@@ -120,7 +120,7 @@ def test_set_is_one_request_with_all_its_warnings(server, client, monkeypatch):
     with server.client(namespace="Public", request_timeout_seconds=PATIENCE_S) as typo:
         change = typo.config.set("a.yaml", BROKEN, schema="{}")
     assert (urls, [each for each in types if "Check" not in each]) == ([], ["ConfigPublishRequest"])
-    expected = ["not enforced", "gray release", "not valid yaml", "is public meant", f"{planned.id} is scheduled"]
+    expected = ["not enforced", "not valid yaml", "is public meant", f"{planned.id} is scheduled", "gray release"]
     for words, warning in zip(expected, change.warnings, strict=True):
         assert words in warning
 
@@ -191,14 +191,14 @@ def test_result_of_another_cluster_is_refused(client, terms):
 
 def test_write_during_a_rollout_says_what_becomes_of_that(client):
     client.config.set("a", "1")
-    assert not any("rollout of" in each for each in client.config.set("a", "2", steps=[50]).warnings)
+    assert client.config.set("a", "2", steps=[50]).meetings == ()
     assert "goes on" in client.config.set("a", "1").warnings[0]
     assert "aborts it" in client.config.set("a", "3").warnings[0]
 
 
 def test_outdated_edit_is_not_advised_to_renew(client):
     client.config.set("a", "2", cas_md5=client.config.set("a", "1").details, at=tomorrow())
-    assert "withdraw it" in client.config.set("a", "3").warnings[0]
+    assert "Withdraw it" in client.config.set("a", "3").warnings[0]
 
 
 def test_schedule_that_cannot_follow_an_earlier_one_names_it(server, client):

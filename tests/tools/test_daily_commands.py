@@ -195,7 +195,9 @@ def test_keys_are_promoted_between_contexts_as_one_change(run, server, locked):
     assert not re.search("Zx81|one1|two2", shown + run(f"config promote a.yaml note password {sides} --dry-run"))
     assert "did you mean pool" in run(f"config promote a.yaml pol {sides}", 1)
     assert "changes show" in run(f"config promote a.yaml host {sides} --review why")
-    id = json.loads(run(f"config promote a.yaml pool {sides} --json"))["changeId"]
+    promoted, end = json.JSONDecoder().raw_decode(printed := run(f"config promote a.yaml pool {sides} --json"))
+    assert "after this write it is outdated" in printed[end:]  # the request
+    id = promoted["changeId"]
     assert locked.config.get("a.yaml").text == before + "pool: 5\n"
     run(f"--context prod changes undo {id}")
     assert locked.config.get("a.yaml").text == before

@@ -15,10 +15,12 @@ Fate: TypeAlias = Literal[
     "follows",
     "blocks",
     "builds-on",
+    "repeats",
     "overwrites",
     "competes",
     "overtaken-by",
     "hidden-by",
+    "hides",
     "ends",
 ]
 

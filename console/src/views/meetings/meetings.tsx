@@ -22,10 +22,12 @@ const TEXTS = {
   "follows": "follows",
   "blocks": "blocks",
   "builds-on": "buildsOn",
+  "repeats": "repeats",
   "overwrites": "overwrites",
   "competes": "competes",
   "overtaken-by": "overtakenByRequest",
   "hidden-by": "someMissIt",
+  "hides": "hides",
   "ends": "someLoseIt",
 } as const satisfies Record<Meeting["effect"], string>;
 

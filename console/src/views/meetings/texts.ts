@@ -12,6 +12,7 @@ export const t = textsOf({
   finishes: ["This change finishes the rollout {id}: all clients get its content.", "此更改会完成分批发布 {id}：所有客户端都将获得其内容。"],
   follows: ["{id} still changes its keys, on the new content.", "{id} 仍会在新内容上修改其配置项。"],
   hasEnded: ["The rollout {id} has ended in the meantime.", "分批发布 {id} 在此期间已结束。"],
+  hides: ["Clients of this gray release will not get {id}.", "此灰度发布的客户端不会收到 {id}。"],
   loseIt: [
     "{count} of {all} {all:client|clients} {has|have} the gray release {id}, which will end too.",
     "{all} 个客户端中有 {count} 个使用灰度发布 {id}，该灰度发布也将结束。",
@@ -29,6 +30,7 @@ export const t = textsOf({
   overwrites: ["{id} comes first. This change then replaces its version as a whole.", "{id} 先生效，随后此更改会整体替换其版本。"],
   receipt: ["About your change", "关于您的更改"],
   refused: ["The node would refuse this change:", "节点会拒绝此更改："],
+  repeats: ["{id} has this change already. If it is cancelled, repeat yours.", "{id} 已包含此更改。若它被取消，请重新提交。"],
   revives: ["{id} becomes valid again, and can be applied. Withdraw it if you do not want it.", "{id} 将重新有效，可能会生效。如不需要，请撤回。"],
   someLoseIt: ["The gray release {id} will end too.", "灰度发布 {id} 也将结束。"],
   someMissIt: ["Clients of the gray release {id} will not get this change.", "灰度发布 {id} 的客户端不会收到此更改。"],

@@ -39,12 +39,6 @@ def refuse_conflict(state: "StateMachine", other: Request) -> CommandRefused:
     return CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
 
 
-def refuse_outdated(state: "StateMachine", earlier: Request) -> CommandRefused:
-    """Return the refusal of a request that would build on an outdated one."""
-    id = state[ChangeStore].find_id(earlier.name)
-    return CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
-
-
 def _check_access(state: "StateMachine", edit: Edit, earlier: Planned) -> None:
     if _changes_access(state, edit, earlier):
         id, what = state[ChangeStore].find_id(earlier.name), f"{edit.key[2]} first, with another secrecy or sharing"
@@ -132,7 +126,7 @@ def _check_earlier(state: "StateMachine", earlier: Request, request: Request, *,
     """Refuse to build on a request that will not have taken effect in time."""
     id = state[ChangeStore].find_id(earlier.name)
     if is_stale:
-        raise refuse_outdated(state, earlier)
+        raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
     if not _ends_in_time(state[Reviews], earlier, request):
         raise CommandRefused(f"{id} changes the same, and is not done before this time: choose a later one")
 

@@ -14,10 +14,11 @@ from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused, read_refusal
 from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.versions import Version
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.review.bases import Base, check_bases, check_rollouts, without_planned_md5
-from nacos_core.features.review.conflicts import check_schedule, refuse_outdated
+from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, find_edits
 from nacos_core.features.review.merging import check_conditions
 from nacos_core.features.review.overlay import lay_over
@@ -200,7 +201,7 @@ class _Comparison(NamedTuple):
         if is_stale:
             return None if standing.used.isdisjoint(self.items.written) else "outdated"
         if not self._shares_item(standing):
-            return None
+            return None if standing.written.isdisjoint(self.items.released) else "hides"
         request = standing.request
         if self.is_unchanged or all(each.key not in self.items.written for each in request.keyed):
             return "overtaken-by"
@@ -229,15 +230,23 @@ def _foresee_later(state: "StateMachine", intent: Intent, request: Request, surv
     later = _Later(replace(request, edits=kept + edits), {each.key for each in intent.bases}, intent.items)
     stored = [without_planned_md5(state, each) for each in commands]
     is_unchanged = _has_no_effect(state, stored, _list_news(state, request, edits)) and _stays(reviews, request)
+    later = later._replace(is_unchanged=is_unchanged)
     met = [later.meet_rollout(each) for each in survey.rollouts.values() if later.concerns(each)]
     for standing in (each for id, each in sorted(survey.requests.items()) if id != request.id):
         if is_unchanged and standing.is_stale and later.concerns(standing) and standing.request.precedes(request):
-            raise refuse_outdated(state, standing.request)  # its result only seems to be there by then
+            raise _refuse_repetition(state, standing.request)
         is_stale = standing.is_stale if is_unchanged else reviews.is_stale(standing.request, beside=later.request)
         if is_stale != standing.is_stale or later.concerns(standing):
             met.append(later.meet_request(standing, is_stale=is_stale))
     refusal = "" if is_unchanged else _find_schedule_refusal(state, later.request)
     return Foreseen(is_unchanged, [*met, *_meet_releases(intent.items, survey)], refusal=refusal)
+
+
+def _refuse_repetition(state: "StateMachine", outdated: Request) -> CommandRefused:
+    """Return the refusal of a write that seems needless only because of a request that will not be applied."""
+    id = state[ChangeStore].find_id(outdated.name)
+    remedy = f"withdraw it with `nacos-core changes withdraw {id}`, and repeat this write"
+    return CommandRefused(f"{id} has this change already, but is outdated: {remedy}")
 
 
 def _find_schedule_refusal(state: "StateMachine", request: Request) -> str:
@@ -270,6 +279,7 @@ class _Later(NamedTuple):
     request: Request
     computed_keys: set[Key]
     items: Items
+    is_unchanged: bool = False
 
     def concerns(self, other: RequestStanding | RolloutStanding) -> bool:
         return not (other.written.isdisjoint(self.items.keys) and other.used.isdisjoint(self.items.written))
@@ -293,6 +303,8 @@ class _Later(NamedTuple):
 
     def _come_after(self, other: RequestStanding | RolloutStanding) -> Fate:
         """Tell a whole content, which replaces that of an earlier change, from an edit that was computed from it."""
+        if self.is_unchanged and not other.written.isdisjoint(self.items.written):
+            return "repeats"
         whole = (each for each in self.request.edits if each.key not in self.computed_keys and each.has_effect)
         replaced = {each.key for each in whole if each.key in self.items.written and each.action != "value.fill"}
         return "builds-on" if replaced.isdisjoint(other.written) else "overwrites"

@@ -10,7 +10,7 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.edits import CONFIGURATION, ConfigEdit
-from nacos_core.features.config.gray_commands import PromoteGray, WithGray
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, WithGray
 from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.templates.value_uses import list_new_references, list_stored_references
 from nacos_core.features.review.commands.authoring import ReviseRequest
@@ -39,6 +39,8 @@ class Items:
         self.removed: set[Key] = set()
         self.releases: set[tuple[Key, str]] = set()
         """The gray releases that change together with their formal versions."""
+        self.released: set[Key] = set()
+        """The configurations of which it publishes a gray release."""
         self.values: list[ValueChange] = []
         self.has_steps = False
         self.is_indirect = False
@@ -67,6 +69,8 @@ class Items:
                 self.removed.add(part.key)
             elif isinstance(part, PromoteGray):
                 self.releases.add((part.key, part.name))
+        elif isinstance(part, PublishGray) and not self.has_steps:
+            self.released.add(part.key)
         elif isinstance(part, WithGray):  # its release becomes the formal version later
             self.written[part.release.key] = None
             self.releases.add((part.release.key, part.release.name))

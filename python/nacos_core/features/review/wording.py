@@ -24,6 +24,7 @@ _OF_ROLLOUTS: Final[dict[Fate, tuple[str, str]]] = {
     "finishes": ("this write finishes it, because all clients get its content", ""),
     "overtaken-by": ("it goes on, and will replace this version: `{command}` aborts it", "undo"),
     "builds-on": ("this change builds on it", ""),
+    "repeats": ("it has this change already, so nothing was stored. If it is taken back, repeat this write", ""),
     "overwrites": ("at its own time, this change replaces that content as a whole: see `{command}`", "show"),
     "competes": ("the first of the two changes that is done may end the other: see `{command}`", "show"),
 }
@@ -38,6 +39,8 @@ _OF_REQUESTS: Final[dict[Fate, tuple[str, str]]] = {
     "blocks": ("but is not applied if this rollout of {item} still runs then: `{command}` cancels it", "withdraw"),
     "overtaken-by": ("and will change {item} again: `{command}` cancels it", "withdraw"),
     "builds-on": ("and this change builds on it", ""),
+    "repeats": ("and has this change already, so nothing was stored. If it is cancelled, repeat this write", ""),
+    "hides": ("but the clients of this gray release will not get its version of {item}: see `{command}`", "show"),
     "overwrites": ("and afterwards this change replaces its version of {item} as a whole: see `{command}`", "show"),
     "competes": ("and concerns {item} too: the first that is done may end the other. See `{command}`", "show"),
 }
@@ -77,6 +80,8 @@ def _word_rollout(state: "StateMachine", rollout: Rollout, key: Key, effect: Fat
 def _word_request(state: "StateMachine", request: Request, key: Key, effect: Fate, *, has_steps: bool) -> Meeting:
     id = state[ChangeStore].find_id(request.name)
     fate, verb = _OF_REQUESTS.get(effect) or _advise_on_outdated(state, request)
+    if effect == "outdates":
+        fate = f"and after this write it is {fate}"
     if has_steps and effect in ("revives", "follows"):
         fate = fate.replace("and ", "and once this rollout is done it ", 1)
     command = verb and f"nacos-core changes {verb} {id}"
@@ -91,7 +96,7 @@ def _advise_on_outdated(state: "StateMachine", request: Request) -> tuple[str, s
     is_whole = not request.computed_keys and all(isinstance(it, ConfigEdit) for it in state[Reviews].decode(request))
     if is_whole and state[VersionState].used >= BASES_VERSION:
         return _OUTDATED + ". After `{command}`, it replaces the new version", "renew"
-    return _OUTDATED + ". Withdraw it with `{command}`, and repeat its operation", "withdraw"
+    return _OUTDATED + ". Withdraw it with `{command}`, and repeat its operation if that is still needed", "withdraw"
 
 
 def _word_release(name: str, key: Key, effect: Fate, *, is_key_obvious: bool) -> Meeting:

@@ -10,7 +10,7 @@ from nacos_core.features.rollouts import api, commands
 from nacos_core.features.rollouts.notes import Notes
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.rollouts.tasks import forecast
-from nacos_core.features.rollouts.tasks.driver import RolloutDriver
+from nacos_core.features.rollouts.tasks.driver import RolloutDriver, end_disturbed
 from nacos_core.features.rollouts.tasks.starting import start_planned
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -28,7 +28,13 @@ def _steps(host: Host) -> Iterator[Step]:
         if any(each.plan for each in writes[:1]):
             await start_planned(host.context, writes)
 
+    async def end_before_answer(draft: object) -> list[str]:
+        """Keep the word of a receipt at once. Its sender may act on "this write aborts it" in the next moment."""
+        await end_disturbed(host)
+        return []
+
     yield Step("steps", None, start)
+    yield Step("receipt", None, warn=end_before_answer)
 
 
 async def _start(host: Host) -> None:

@@ -153,7 +153,7 @@ def describe_applied(apply_id: object, change_id: str | None) -> str:
 def describe_request(request: ReviewRequest) -> str:
     """Return the state of a request, with its time."""
     time = f" for {format_time(request.scheduled_time)}" if request.scheduled_time and request.state in PENDING else ""
-    return f"{request.state}{time}{', must be renewed' if request.is_stale else ''}"
+    return f"{request.state}{time}{', must be renewed or repeated' if request.is_stale else ''}"
 
 
 def describe_step(rollout: RolloutStatus) -> str:

@@ -66,6 +66,9 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
                 schema = client.config.schema(data_id, group=group)
                 shown = out.merge(config, schema=schema.schema, whySchemaIsNotEnforced=schema.why_not_enforced)
         out.content(shown, config.content)
+        if sys.stderr.isatty() and not config.is_stale:  # a script does not pay for this request
+            with suppress(nacos_core.NacosCoreError):  # it warns if no leader confirms the data
+                list(client.namespaces.list())
     else:
         missing = explain_missing_namespace(client)
         raise nacos_core.NacosCoreError(

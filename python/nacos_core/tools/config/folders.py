@@ -158,7 +158,7 @@ def _print_differences(out: Printer, found: Plan) -> None:
     for each in found.open_changes:
         out.text(f"! {each.explanation}")
         if each.difference:
-            out.text(f"The apply replaces this difference of {each.change_id}:")
+            out.text(f"Unless the folder has it too, the apply takes back this difference of {each.change_id}:")
             out.patch(each.difference.split("\n")[:-1])
 
 

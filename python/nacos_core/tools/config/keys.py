@@ -165,8 +165,10 @@ def _report(
     out.patch(done.difference.split("\n")[:-1])
     changed = [each.key for each in done.changes] or keys
     names = ", ".join(changed) if len(changed) <= _NAMED_COUNT else count_of(len(changed), "key")
+    earlier = [each.id for each in change.meetings if each.effect == "repeats"]
+    holder = f"after {earlier[-1]}, it" if earlier else "it"
     texts = {
-        "unchanged": f"{data_id} is unchanged: it has these values already.",
+        "unchanged": f"{data_id} is unchanged: {holder} has these values already.",
         "checked": "Nothing was changed.",
         "done": f"Changed {names} of {data_id} in {client.namespace}.",
     }

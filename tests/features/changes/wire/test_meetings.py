@@ -118,14 +118,28 @@ def test_dry_run_offers_no_abort(server, client):
     assert client.changes.get(rollout).change.is_open
 
 
+def test_rollout_has_ended_when_the_answer_says_so(client):
+    rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
+    assert effects_of(client.config.set(NAME, "pool: 6\n")) == [(rollout.id, "aborts")]
+    assert state_of(client, rollout) == "aborted"
+    assert client.keys.set(NAME, "pool", 5).state == "done"
+
+
 # --- schedules
+
+
+def test_new_gray_release_names_the_schedule_that_it_hides(client):
+    schedule = client.keys.set(NAME, "pool", 30, at=after(1))
+    assert effects_of(client.gray.start(NAME, "pool: 6\n", percent=5)) == [(schedule.id, "hides")]
 
 
 def test_repeated_schedule_is_refused_while_the_first_is_outdated(client):
     first = client.keys.set(NAME, "pool", 30, at=after(1))
-    assert client.keys.set(NAME, "pool", 30, at=after(2)).state == "unchanged"
+    repeated = client.keys.set(NAME, "pool", 30, at=after(2))
+    assert (repeated.state, effects_of(repeated)) == ("unchanged", [(first.id, "repeats")])
+    assert "If it is cancelled, repeat this write" in repeated.warnings[0]
     client.keys.set(NAME, "pool", 7)
-    with pytest.raises(ServerRefused, match=f"{first.id} comes before this change, but is outdated"):
+    with pytest.raises(ServerRefused, match=f"{first.id} has this change already, but is outdated: withdraw"):
         client.keys.set(NAME, "pool", 30, at=after(2))
 
 
@@ -186,6 +200,17 @@ def test_writer_learns_of_no_change_that_it_may_not_view(way):
 # --- folders
 
 
+def test_plan_without_differences_names_what_keeps_the_folder_from_clients(client, folder):
+    (folder / "values.yaml").write_text("host: db1\n")
+    client.config.apply(folder)
+    value, key = client.values.set("host", "db2", at=after(1)), client.keys.set(NAME, "pool", 30, at=after(1))
+    client.gray.start(NAME, "pool: 6\n", percent=5)
+    plan = client.config.plan(folder, stop_on_drift=True)
+    assert (plan.has_changes, plan.errors) == (False, [])
+    assert effects_of(plan) == [(value.id, "overtaken-by"), (key.id, "overtaken-by"), ("gray:percent", "hidden-by")]
+    assert any("gray release percent" in each for each in plan.warnings)
+
+
 def test_plan_names_the_abort_and_stops_on_drift(server, client, folder):
     rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
     commit(folder, "pool: 5\nlevel: warn\n")
@@ -203,8 +228,9 @@ def test_scheduled_apply_shows_the_key_that_it_would_revert(server, client, fold
     at = after(2).isoformat(timespec="seconds")
     printed = Commands(server.url).run("config", "apply", folder, "--stop-on-drift", "--at", at)
     assert printed.code == 1
-    assert f"The apply replaces this difference of {schedule.id}" in printed.out
+    assert f"the apply takes back this difference of {schedule.id}" in printed.out
     assert "+pool: 30" in printed.out
+    assert f"`nacos-core changes withdraw {schedule.id}" in printed.err
     assert [each.change_id for each in client.changes.list(open_only=True)] == [schedule.id]
 
 

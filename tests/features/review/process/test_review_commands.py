@@ -95,7 +95,7 @@ def test_draft_is_scheduled_renewed_and_rejected(shell: Shell) -> None:
     at = (datetime.now(UTC) + timedelta(days=1)).strftime("%Y-%m-%dT%H:%M:%SZ")
     assert shell.do("ann", f"review schedule {id} --at {at}") == f"request {id}: draft for {at}\n"
     shell.do("nacos", "config set a.yaml", "threads: 3", "--override", "outage")
-    assert shell.do("ann", f"review submit {id}") == f"request {id}: open for {at}, must be renewed\n"
+    assert shell.do("ann", f"review submit {id}") == f"request {id}: open for {at}, must be renewed or repeated\n"
     renewed = shell.do("ann", f"review renew {id}")
     assert ("-threads: 3" in renewed, "\x1b" in renewed) == (True, False)
     assert shell.do("bob", f"review approve {id} --revision 5") == f"request {id}: scheduled for {at}\n"

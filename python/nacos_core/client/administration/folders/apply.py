@@ -17,7 +17,14 @@ from nacos_core.client.administration.folders.drift import Drift
 from nacos_core.client.administration.folders.line_ends import to_lf
 from nacos_core.client.administration.folders.meetings import Outlook
 from nacos_core.client.administration.folders.open_changes import OpenChange
-from nacos_core.client.administration.folders.plan import APPLY_PATH, Current, Plan, Step, query_of
+from nacos_core.client.administration.folders.plan import (
+    APPLY_PATH,
+    Current,
+    Plan,
+    Step,
+    describe_publication,
+    query_of,
+)
 from nacos_core.client.administration.folders.values import ValueStep
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, ask, encode, name_override
@@ -29,7 +36,6 @@ from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
-from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
@@ -115,7 +121,7 @@ class Run:
         if repeated := prepared.with_effect("repeated"):
             return repeated[0].resume()
         if not found.has_changes:
-            return Change("", "unchanged")
+            return Change("", "unchanged", meetings=tuple(prepared.shown.meetings))
         if self._remote.steps:
             if _gives_new_content(found) or not found.is_atomic:  # a server without applies refuses steps, too
                 return await rollouts.start(self._remote, _build_set(found), **query)
@@ -166,7 +172,7 @@ class Run:
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
         outlook = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
         drift = await config_drift.find_drift(server, found, is_author=terms is not None)
-        drift = drift._replace(ended_ids=tuple(outlook.ended_ids))
+        drift = drift._replace(ended=outlook.ended)
         shown = describe_plan(found, drift, opened, is_revealed=reveals)
         shown.meetings = outlook.meetings
 
@@ -209,10 +215,10 @@ class Run:
         if group := self._scope.get("group"):  # an export would also replace and delete the files of other groups
             keep = f"export into another folder, and commit its files of the group {group}"
         undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
-        if drift.ended_ids and not drift.undone:
-            ids = ", ".join(drift.ended_ids)
-            keep = f"put the changes of {ids} into the folder and end it, or wait until it is done and export it"
-            return f"stopped ({why}). To keep them, {keep}. To give them up, {undo}"
+        if drift.ended and not drift.undone:
+            ends = respell(" and ".join(f"`{command}`" for command in drift.ended.values()))
+            keep = f"wait for its end and export it, or put it into the folder and then run {ends}"
+            return f"stopped ({why}). To keep the change by hand, {keep}. To give it up, {undo}"
         if drift.obstacle:
             return f"stopped ({why}): check the differences, then {undo}"
         return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
@@ -281,20 +287,11 @@ def _find_accidents(found: Plan) -> Iterator[str]:
 
 
 def _build_set(found: Plan) -> dict[str, Any]:
-    publish, remove = [], []
-    for key, old, new, _ in found.steps:
-        read = query_of(key) | {"revision": old.revision if old else ""}
-        if new is None:
-            remove.append(read)
-            continue
-        attributes = {each.name: getattr(new, field) for field, each in ATTRIBUTES.items()}
-        if not found.has_values:  # the server refuses unknown names
-            del attributes["values"]
-        version = {"content": new.content, "type": new.type, "encryptedDataKey": new.encrypted_data_key}
-        publish.append({**read, **version, "attributes": attributes})
     return {
-        "publish": publish,
-        "remove": remove,
+        "publish": [describe_publication(each, found) for each in found.steps if each.new],
+        "remove": [
+            query_of(key) | {"revision": old.revision if old else ""} for key, old, new, _ in found.steps if not new
+        ],
         "unchanged": [query_of(key) | {"revision": each.revision} for key, each in found.unchanged.items()],
         "counts": found.counts,
         "newNamespaces": found.new_namespaces,

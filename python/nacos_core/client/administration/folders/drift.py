@@ -1,7 +1,8 @@
 """The changes on the server that a plan would undo: those since the last apply of a folder (docs/reference/git.md)."""
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 import msgspec
@@ -49,25 +50,25 @@ class Drift(NamedTuple):
     """The revisions on which folder and server agree, although no apply of this user has recorded that."""
     obstacle: str = ""
     """Why nothing is known."""
-    ended_ids: tuple[str, ...] = ()
-    """The rollouts and schedules that were made by hand, and that the apply ends or overwrites."""
+    ended: Mapping[str, str] = MappingProxyType({})
+    """See ``Outlook.ended``."""
 
     @property
     def is_doubtful(self) -> bool:
         """Whether the plan undoes a change, or may do so."""
-        return bool(self.undone or self.ended_ids or (self.obstacle and _list_steps(self.plan)))
+        return bool(self.undone or self.ended or (self.obstacle and _list_steps(self.plan)))
 
     @property
     def code(self) -> str:
         """Names exactly these findings. It depends on no content, because it is shown in the logs of pipelines."""
         changes = [(each.key, each.action, each.found.changes) for each in self.undone]
         findings = changes, sorted(_list_steps(self.plan)) if self.obstacle else []
-        return hashlib.sha256(msgspec.json.encode((*findings, *sorted(self.ended_ids)))).hexdigest()[:_CODE_CHARACTERS]
+        return hashlib.sha256(msgspec.json.encode((*findings, *sorted(self.ended)))).hexdigest()[:_CODE_CHARACTERS]
 
     def list_warnings(self) -> Iterator[str]:
         """Yield a line for each finding."""
         yield from (each.explain() for each in self.undone)
-        yield from (f"the apply ends or overwrites {id}, which was made by hand" for id in self.ended_ids)
+        yield from (f"the apply ends or overwrites {id}, which was made by hand" for id in self.ended)
         if self.obstacle and self.is_doubtful:
             yield f"cannot tell whether this plan undoes changes that were made on the server: {self.obstacle}"
 

@@ -181,6 +181,17 @@ async def read_configs(server: AnyServer, listed: dict[Key, str]) -> dict[Key, C
     return {(namespace, *each.key): _read_foreign(each, listed[namespace, *each.key]) for each in loaded}
 
 
+def describe_publication(step: Step, plan: Plan) -> dict[str, object]:
+    """Return a step with a new version as an item of an apply."""
+    key, old, new, _ = step
+    assert new is not None, "a removal is another kind of item"
+    attributes = {each.name: getattr(new, field) for field, each in ATTRIBUTES.items()}
+    if not plan.has_values:  # the server refuses unknown names
+        del attributes["values"]
+    version = {"content": new.content, "type": new.type, "encryptedDataKey": new.encrypted_data_key}
+    return {**query_of(key), "revision": old.revision if old else "", **version, "attributes": attributes}
+
+
 def query_of(key: Key) -> dict[str, str]:
     """Return the parameters that name a configuration."""
     return dict(zip(("namespaceId", "groupName", "dataId"), key, strict=True))

@@ -279,7 +279,7 @@ def _list_keyed(writes: Sequence[Write]) -> tuple[Keyed, ...]:
 
 
 def _explain_nothing(forecast: Forecast) -> str:
-    if earlier := [each.id for each in forecast.meetings if each.effect == "builds-on"]:
+    if earlier := [each.id for each in forecast.meetings if each.effect == "repeats"]:
         return f"{NOTHING_TO_REVIEW} after {earlier[-1]}. If that is cancelled, repeat this write"
     return ". ".join((NOTHING_TO_REVIEW, *forecast.warnings))
 

@@ -22,6 +22,7 @@ from nacos_core.features.rollouts.tasks.reports import Reporter
 from nacos_core.features.rollouts.verdicts import Readings, Sample, choose_sample
 from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
+from nacos_core.server.context import Context
 from nacos_core.server.feature import Host
 
 # Simulations compare the bytes of messages, so sets are sorted.
@@ -86,20 +87,12 @@ class RolloutDriver:
 
     async def _drive(self, rollout: Rollout, instances: Instances) -> None:
         command = await self._decide(rollout, instances)
-        if command is None:
-            return
-        try:
-            await self._host.proposer.apply(command)
-        except NacosCoreError as error:
-            _logger.debug("cannot record a decision about a rollout: %s", error)
-            return
-        after = next((each for each in self._rollouts if each.id == rollout.id), rollout)
-        if (after.phase, after.round) != (rollout.phase, rollout.round):
-            self._record("step" if after.round != rollout.round else after.phase, after)
+        if command is not None:
+            await _propose(self._host, rollout, command)
 
     async def _decide(self, rollout: Rollout, instances: Instances) -> Command | None:
         context, watch = self._context, self._watches[rollout.id, rollout.round]
-        unchanged = NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
+        unchanged = _build_note(rollout)
         if find_interference(context.state, rollout):  # any command ends the rollout
             return unchanged
         stored = self._rollouts.find_evidence(rollout)
@@ -140,18 +133,6 @@ class RolloutDriver:
         watch.prober.sample = sample
         return watch.prober.latest
 
-    def _record(self, action: str, rollout: Rollout) -> None:
-        """Write a step, a wait or an end to the log of the node and to the audit log."""
-        context = self._context
-        record = context.state[ChangeStore].find(rollout.name)
-        text = f"rollout {rollout.id}{f' ({record.id})' if record else ''}, step {rollout.step} of {len(rollout.steps)}"
-        text += f" ({rollout.reason})" if rollout.reason else ""
-        if action != "step":
-            text += f", {self._rollouts.summarize(rollout, context.log_clock())}"
-        _logger.info("%s: state=%s config=%s/%s/%s", text, rollout.phase, *rollout.key)
-        if context.auditor is not None and context.authenticator is not None:
-            context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
-
     async def _survey(self, rollout: Rollout, instances: Instances) -> Survey:
         cluster = self._context.cluster
         answers = await self._context.cluster_query.ask_all(TOPIC, rollout.key)
@@ -167,3 +148,40 @@ class RolloutDriver:
             return survey.with_cohorts(keys, reports, instances.ports) if has_cohorts else survey
 
         return await self._context.background.run_in_thread(build)
+
+
+async def end_disturbed(host: Host) -> None:
+    """End the rollouts with which a write has interfered, without waiting for the next survey of the leader."""
+    if host.context.cluster.is_paused_copy:
+        return
+    for each in list(host.state[Rollouts].active.values()):
+        if find_interference(host.state, each):
+            await _propose(host, each, _build_note(each))
+
+
+def _build_note(rollout: Rollout) -> NoteRollout:
+    """Return a command that changes nothing by itself."""
+    return NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
+
+
+async def _propose(host: Host, rollout: Rollout, command: Command) -> None:
+    try:
+        await host.proposer.apply(command)
+    except NacosCoreError as error:
+        _logger.debug("cannot record a decision about a rollout: %s", error)
+        return
+    after = next((each for each in host.state[Rollouts] if each.id == rollout.id), rollout)
+    if (after.phase, after.round) != (rollout.phase, rollout.round):
+        _record(host.context, "step" if after.round != rollout.round else after.phase, after)
+
+
+def _record(context: Context, action: str, rollout: Rollout) -> None:
+    """Write a step, a wait or an end to the log of the node and to the audit log."""
+    record = context.state[ChangeStore].find(rollout.name)
+    text = f"rollout {rollout.id}{f' ({record.id})' if record else ''}, step {rollout.step} of {len(rollout.steps)}"
+    text += f" ({rollout.reason})" if rollout.reason else ""
+    if action != "step":
+        text += f", {context.state[Rollouts].summarize(rollout, context.log_clock())}"
+    _logger.info("%s: state=%s config=%s/%s/%s", text, rollout.phase, *rollout.key)
+    if context.auditor is not None and context.authenticator is not None:
+        context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
