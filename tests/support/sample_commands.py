@@ -48,6 +48,7 @@ from nacos_core.features.review.commands.decisions import (
     WithdrawRequest,
 )
 from nacos_core.features.review.commands.following import RebaseRequest
+from nacos_core.features.review.commands.guarded import Guarded
 from nacos_core.features.review.commands.protections import (
     Override,
     Permit,
@@ -155,6 +156,7 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield NoteBulkWrite("removal", "ann", "", [(configs.last_event_id, configs.last_event_id)])
     yield UndoChange([ConfigChange(publish("undone"), "")], change_id="bulk-1")
     yield PartOf(publish("imported"), "action-1", "import", "ann")
+    yield Guarded(edit := publish("edited"), (edit.key,), ())
     yield ForgetPast([configs.last_event_id, configs.last_event_id - 1])
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield SetQuotaDefaults(True, 1000, 100, 1000)
