@@ -4,9 +4,9 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.meetings import Meeting
 from nacos_core.results.aliases import Alias, Time
 from nacos_core.results.changes import ChangeRow
-from nacos_core.results.meetings import Meeting
 from nacos_core.results.values import ValueUser
 
 

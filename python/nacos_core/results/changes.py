@@ -4,8 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.meetings import Meeting
 from nacos_core.results.aliases import Alias, OptionalTime, Time
-from nacos_core.results.meetings import Meeting
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
 

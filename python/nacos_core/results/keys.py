@@ -4,9 +4,9 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.results.aliases import Time
-from nacos_core.results.meetings import Meeting
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
 Spelling: TypeAlias = Literal["auto", "kept", "text", "json"]

@@ -1,50 +1,8 @@
-"""The open changes that a write meets, with their fate (docs/reference/changes.md)."""
-
-from collections.abc import Iterable
-from typing import Final, Literal, TypeAlias
+"""The forecast of a write (docs/reference/changes.md)."""
 
 import msgspec
 
-Fate: TypeAlias = Literal[
-    "aborts",
-    "finishes",
-    "outdates",
-    "may-outdate",
-    "outdated",
-    "revives",
-    "follows",
-    "blocks",
-    "builds-on",
-    "repeats",
-    "overwrites",
-    "competes",
-    "overtaken-by",
-    "hidden-by",
-    "hides",
-    "ends",
-]
-
-_HARMLESS: Final = ("finishes", "follows", "builds-on")
-
-
-class Meeting(msgspec.Struct, frozen=True, rename="camel"):
-    """An open change or a gray release that a write meets."""
-
-    id: str
-    """The id of the change, or `gray:NAME`."""
-    item: str
-    """`NAMESPACE/GROUP/DATA_ID`, or `NAMESPACE/NAME` for a value."""
-    effect: Fate
-    text: str
-    """A sentence for people, with the command."""
-    command: str = ""
-    """The command that the writer probably wants next."""
-    is_rollout: bool = False
-
-    @property
-    def is_harmless(self) -> bool:
-        """Whether both the write and the open change take effect as their authors expect."""
-        return self.effect in _HARMLESS
+from nacos_core.common.meetings import Meeting, list_warnings
 
 
 class Forecast(msgspec.Struct, frozen=True, rename="camel"):
@@ -60,8 +18,3 @@ class Forecast(msgspec.Struct, frozen=True, rename="camel"):
     def warnings(self) -> list[str]:
         """The texts of the meetings that are not harmless."""
         return list_warnings(self.meetings)
-
-
-def list_warnings(meetings: Iterable[Meeting]) -> list[str]:
-    """Return the texts of the meetings that are not harmless."""
-    return [each.text for each in meetings if not each.is_harmless]

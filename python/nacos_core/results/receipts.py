@@ -2,7 +2,7 @@
 
 import msgspec
 
-from nacos_core.results.meetings import Meeting
+from nacos_core.common.meetings import Meeting
 
 
 class Receipt(msgspec.Struct):

@@ -2,9 +2,9 @@
 
 import msgspec
 
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
 from nacos_core.results.aliases import Alias, Time
-from nacos_core.results.meetings import Meeting
 
 
 class NamedValue(msgspec.Struct, rename="camel"):

@@ -15,8 +15,8 @@ from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.results.receipts import Receipt
 
 if TYPE_CHECKING:
+    from nacos_core.common.meetings import Meeting
     from nacos_core.replication.commands import Command
-    from nacos_core.results.meetings import Meeting
     from nacos_core.server.background import Background
 
 Request: TypeAlias = HttpRequest | GrpcRequest

@@ -7,8 +7,8 @@ from urllib.parse import parse_qsl
 import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.meetings import Meeting
 from nacos_core.errors import Coded, ConfigRefused, NacosCoreError
-from nacos_core.results.meetings import Meeting
 
 REVIEW_HEADER: Final = "nacos-review"
 """Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""

@@ -16,10 +16,10 @@ from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, Page
+from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.results.changes import ChangeDetails, ChangeDifferences, ChangePage, ChangeRow, NewChange
-from nacos_core.results.meetings import list_warnings
 from nacos_core.results.reviews import ReviewRequest, ShownRequest
 from nacos_core.results.rollouts import RolloutStatus
 

@@ -17,6 +17,7 @@ from nacos_core.client.administration.terms import Progress, Terms
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
+from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.formats.comparison.pairs import Pair
@@ -25,7 +26,6 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import MASK, hidden_difference
 from nacos_core.results.config import StoredConfig
-from nacos_core.results.meetings import Meeting, list_warnings
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 

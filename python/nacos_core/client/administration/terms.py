@@ -3,18 +3,16 @@
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import datetime
 from functools import wraps
-from typing import TYPE_CHECKING, Any, Final, Generic, Literal, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar
+from typing import Any, Final, Generic, Literal, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar
 
 import msgspec
 
 from nacos_core.client.administration.notes import collect_warnings, respell, warn
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.client.http.confirmation import requiring_confirmation
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
-
-if TYPE_CHECKING:
-    from nacos_core.results.meetings import Meeting
 
 Details = TypeVar("Details", covariant=True)
 Shown = TypeVar("Shown")
@@ -162,7 +160,7 @@ class Change(msgspec.Struct, Generic[Details], frozen=True):
     """What limits its effect, such as a gray release or a content that does not parse."""
     cluster: str = ""
     """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
-    meetings: "tuple[Meeting, ...]" = ()
+    meetings: tuple[Meeting, ...] = ()
     """The open changes and gray releases that it meets, each with its fate. Servers before 0.7.0 name none."""
 
     @property
@@ -197,8 +195,6 @@ async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
         if error.code != SUBMITTED or not isinstance(error.data, dict):
             error.args = (respell(str(error)),)
             raise
-        from nacos_core.results.meetings import Meeting  # an application that only reads loads no results
-
         # A waiting change is an error, so that old clients do not take it for done.
         number, warnings = error.data["id"], tuple(error.data.get("warnings", ()))
         id = error.data.get("changeId") or f"request-{number}"

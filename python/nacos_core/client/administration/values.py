@@ -13,9 +13,9 @@ from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSup
 from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
+from nacos_core.common.meetings import list_warnings
 from nacos_core.common.optional_core import require_core
 from nacos_core.errors import SettingsError
-from nacos_core.results.meetings import list_warnings
 from nacos_core.results.values import ChangedValue, Extraction, NamedValue, ValueDetails
 
 Answer = TypeVar("Answer")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from nacos_core.common.meetings import Fate
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused, read_refusal
@@ -27,7 +28,6 @@ from nacos_core.features.review.survey import Items, RequestStanding, RolloutSta
 from nacos_core.features.rollouts.commands import check_free
 from nacos_core.features.rollouts.state import Rollout, Rollouts
 from nacos_core.replication.commands import Command, walk
-from nacos_core.results.meetings import Fate
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.meetings import Fate, Meeting
 from nacos_core.common.names import Key
 from nacos_core.domain.config import warnings
 from nacos_core.features.change_store.state import ChangeStore
@@ -13,7 +14,6 @@ from nacos_core.features.review.survey import Items
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.replication.versions import VersionState
-from nacos_core.results.meetings import Fate, Meeting
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:

@@ -35,12 +35,12 @@ from nacos_core.client.any_server.model import Namespace
 from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
 from nacos_core.client.spelling import option
+from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
-from nacos_core.results.meetings import list_warnings
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 
 _NOT_ATOMIC: Final = (

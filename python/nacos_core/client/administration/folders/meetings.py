@@ -11,8 +11,8 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Terms
 from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import ServerRefused
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
-from nacos_core.results.meetings import Meeting
 
 _ENDING: Final = ("aborts", "outdates", "may-outdate", "blocks", "overwrites", "competes")
 

@@ -7,6 +7,7 @@ from weakref import WeakKeyDictionary
 
 import trio
 
+from nacos_core.common.meetings import list_warnings
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.gray_commands import WithGray
 from nacos_core.features.review.api.base_guard import find_bases
@@ -17,7 +18,7 @@ from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.review.survey import Items, Survey
 from nacos_core.features.review.wording import word
 from nacos_core.features.rollouts.commands import StartChangeRollout
-from nacos_core.results.meetings import Forecast, list_warnings
+from nacos_core.results.meetings import Forecast
 from nacos_core.server.receipts import WAIT_SECONDS
 
 if TYPE_CHECKING:

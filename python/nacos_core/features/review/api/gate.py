@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 import msgspec
 
+from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
@@ -50,7 +51,7 @@ from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import MembersTooOld, VersionState, explain_unfinished
-from nacos_core.results.meetings import Forecast, Meeting, list_warnings
+from nacos_core.results.meetings import Forecast
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.receipts import shorten
