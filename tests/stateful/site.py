@@ -18,13 +18,13 @@ from nacos_core.client.errors import refine
 from nacos_core.client.http import members
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.session import Session
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import ERROR_HEADER, RECEIPT_HEADER
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.accounts import tokens
 from nacos_core.features.config.tasks.validation import SchemaProcess, ValidationResult
 from nacos_core.features.values.state import Values
 from nacos_core.node.runtime import Runtime
-from nacos_core.results.meetings import Meeting
 from nacos_core.results.receipts import Receipt
 from nacos_core.testing.clock import wait_until_idle
 from nacos_core.testing.memory import MemoryStorage

@@ -11,6 +11,15 @@ from support.cluster_process import wait_until
 
 pytestmark = test_rolling_upgrade.pytestmark
 
+COMPARED_WITH_0_6 = """
+import sys
+from nacos_core import cli
+from nacos_core.features.replicas.tasks import comparisons
+comparisons.__version__ = "0.6.0"
+sys.exit(cli.main(sys.argv[1:]))
+"""
+"""Members compare their digests only with those of the same release."""
+
 
 def cross_some(site, numbers, writes):
     """Make two writes beside each kind of open change, and return their answers."""
@@ -36,7 +45,7 @@ def test_members_of_both_versions_have_the_same_digests(cluster_of, tmp_path):
     with Site(old.port, tmp_path) as site:
         site.prepare()
         assert cross_some(site, numbers, writes)
-    restart(new, sys.executable)  # it replays the log of 0.6.0
+    restart(new, sys.executable, COMPARED_WITH_0_6)  # it replays the log of 0.6.0
     with Site(new.port, tmp_path) as site:
         effects = {it.effect for each in cross_some(site, numbers, writes) for it in each.meetings}
     assert effects >= {"aborts", "outdates"}
