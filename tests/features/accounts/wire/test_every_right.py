@@ -68,7 +68,7 @@ BY_IDS = {
     *(
         ("POST", f"/nacos/v3/{api}/change/{end}")
         for api in ("admin", "console")
-        for end in ("undo", "undo/rollout", "rollout")
+        for end in ("undo", "undo/rollout", "rollout", "forecast")
     ),
     *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
     *(("POST", f"/nacos/v3/admin/cs/apply/{end}") for end in ("drift", "confirm")),

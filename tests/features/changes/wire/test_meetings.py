@@ -1,5 +1,6 @@
 """What people and pipelines read when a write meets an open change. `test_forecasts.py` has the whole table."""
 
+import json
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 
@@ -14,8 +15,9 @@ from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.replication.commands import encode
 from nacos_core.server.writes import Writes
 from support import stopped
-from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.commands import Commands
+from support.reviews import User
 from support.terminals import type_in
 
 NAME = "app.yaml"
@@ -195,6 +197,22 @@ def test_writer_learns_of_no_change_that_it_may_not_view(way):
         client.gray.start(NAME, "pool: 7\n", percent=5, priority=1)
         assert len(client.config.set(NAME, BASE).meetings) == 2
         assert ann.config.set(NAME, BASE).meetings == ()
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"publish": [{"dataId": NAME, "revision": "", "content": BASE}]},
+        {"remove": [{"dataId": NAME, "revision": ""}]},
+        {"values": [{"name": "host", "revision": None, "value": "db1"}]},
+    ],
+    ids=lambda each: next(iter(each)),
+)
+def test_forecast_confirms_no_guess_of_a_user_who_may_not_read(changes):
+    with open_team("w") as (server, client, _):
+        client.values.set("host", "db1")
+        ann = User(server.port, log_in(server.port, "ann", "password of ann"))
+        assert ann.ask("POST", "/nacos/v3/admin/change/forecast", json.dumps(changes).encode()).status == 403
 
 
 # --- folders
