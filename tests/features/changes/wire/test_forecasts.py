@@ -51,8 +51,16 @@ def finish(server, client):
         assert time.monotonic() < deadline, rollouts
         for each in rollouts:
             if each.state == "waiting":
-                client.changes.resume(each)
+                resume(client, each)
         server.advance(seconds=2)
+
+
+def resume(client, rollout):
+    """Allow the next step. The leader may notice only now that a schedule has aborted this rollout."""
+    try:
+        client.changes.resume(rollout)
+    except ServerRefused:
+        assert client.changes.get(rollout).change.state == "aborted"
 
 
 def find_end(site, change):
