@@ -203,7 +203,7 @@ CASES = [
             '{"is_registered":true,"is_listed":false,"is_drained":true,"has_changed":false,"obstacle":"",'
             '"is_pushed":false,"acknowledged_count":0,"waiting_count":0,"waiting":[],"left":[],"arrived":[],'
             '"has_empty_list":false,"is_protected":false,"has_java":false,"has_polls":false,"acknowledged_by_udp":[],'
-            '"lead_ms":0,"files":[]}',
+            '"lead_ms":0,"files":[],"may_lack_files":false}',
         ),
     ),
     in_json(
