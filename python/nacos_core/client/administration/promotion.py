@@ -19,7 +19,7 @@ from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import SettingsError
+from nacos_core.errors import CasMismatch, SettingsError
 from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.outline import Uncertain
@@ -47,6 +47,10 @@ async def foresee_promotion(
     flags = {"keepBase": is_computed, "check": is_computed, "inSteps": terms.get("steps") is not None}
     forecast = await forecasts.foresee(target.admin, {"publish": [item]}, terms.get("at"), **flags)
     meetings = forecast.meetings if forecast else []
+    if forecast and not is_computed and not forecast.is_unchanged:  # these meetings are those of a write
+        if await read_stored(target, data_id, group) != base:
+            raise CasMismatch
+        return ()
     warn(*map(respell, list_warnings(meetings)))
     return tuple(meetings)
 

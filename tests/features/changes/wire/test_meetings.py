@@ -290,6 +290,17 @@ def test_dry_run_of_a_promotion_is_refused_for_a_missing_value(server, client):
         client.config.promote(NAME, ["level"], source="dev", dry_run=True)
 
 
+def test_promotion_is_not_unchanged_after_a_write_that_overtook_its_read(server, client, monkeypatch):
+    async def overtake(*arguments, foresee=forecasts.foresee, **flags):
+        server.config.publish(NAME, "level: warn\n")
+        return await foresee(*arguments, **flags)
+
+    server.config.publish(NAME, BASE, namespace="dev")
+    monkeypatch.setattr(forecasts, "foresee", overtake)
+    with pytest.raises(CasMismatch):
+        client.config.promote(NAME, ["level"], source="dev")
+
+
 # --- a write that overtakes the checks
 
 
