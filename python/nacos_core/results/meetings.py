@@ -6,7 +6,7 @@ from nacos_core.common.meetings import Meeting, list_warnings
 
 
 class Forecast(msgspec.Struct, frozen=True, rename="camel"):
-    """What a write would do."""
+    """The effects that a write would have."""
 
     is_unchanged: bool
     """It would leave all its items as they are."""

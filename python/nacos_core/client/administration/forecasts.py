@@ -1,4 +1,4 @@
-"""Asks the server what a set of changes would do to its open changes, without writing (docs/reference/changes.md)."""
+"""Asks the server for the effects of a set of changes on its open changes (docs/reference/changes.md)."""
 
 from collections.abc import Iterator
 from datetime import datetime

@@ -78,7 +78,7 @@ class Foreseen(NamedTuple):
 
 
 def foresee(state: "StateMachine", intent: Intent, verdicts: Mapping[int, bool] = MappingProxyType({})) -> Foreseen:
-    """Return what a write does.
+    """Return the effects of a write.
 
     Args:
         verdicts: by the id of a request, whether its keys can follow the write.

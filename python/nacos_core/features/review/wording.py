@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _OF_ROLLOUTS: Final[dict[Fate, tuple[str, str]]] = {
-    "aborts": ("this write aborts it: `{command}` shows what it will not deliver", "show"),
+    "aborts": ("this write aborts it: `{command}` shows its undelivered difference", "show"),
     "finishes": ("this write finishes it, because all clients get its content", ""),
     "overtaken-by": ("it goes on, and will replace this version: `{command}` aborts it", "undo"),
     "builds-on": ("this change builds on it", ""),
@@ -92,7 +92,7 @@ def _word_request(state: "StateMachine", request: Request, key: Key, effect: Fat
 
 
 def _advise_on_outdated(state: "StateMachine", request: Request) -> tuple[str, str]:
-    """Advise a renewal only for whole contents. Until the upgrade is finished, nobody knows which ones are whole."""
+    """Advise a renewal only for whole contents. Until the upgrade is finished, requests do not mark them."""
     is_whole = not request.computed_keys and all(isinstance(it, ConfigEdit) for it in state[Reviews].decode(request))
     if is_whole and state[VersionState].used >= BASES_VERSION:
         return _OUTDATED + ". After `{command}`, it replaces the new version", "renew"

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def report_meetings(out: Printer, client: BlockingClient, change: Change[object]) -> None:
-    """Name the harmless meetings. If a write sets back what is being rolled out, offer to abort that rollout."""
+    """Name the harmless meetings. If a write sets back an item of a rollout, offer to abort that rollout."""
     for each in change.meetings:
         if each.is_harmless:
             out.hint(each.text)

@@ -18,7 +18,7 @@ _ENDING: Final = ("aborts", "outdates", "may-outdate", "blocks", "overwrites", "
 
 
 class Outlook(NamedTuple):
-    """What an apply does to the open changes that it does not replace."""
+    """The effects of an apply on the open changes that it does not replace."""
 
     meetings: list[Meeting]
     ended: dict[str, str]
@@ -94,7 +94,7 @@ def _describe_end(meeting: Meeting) -> str:
 
 
 def _is_protected(change: OpenChange) -> bool:
-    """Return whether somebody relies on a change by hand. A request without a time still waits for a person."""
+    """Return whether a change is a rollout or a schedule by hand. A request without a time still waits for a person."""
     return not change.is_of_folder and (change.is_rolling or bool(change.change.due_time))
 
 

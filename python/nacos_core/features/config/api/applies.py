@@ -124,7 +124,7 @@ class ForeseenApply(Apply):
     POST("/nacos/v3/admin/change/forecast", "/nacos/v3/console/change/forecast"), access="permission", response=Forecast
 )
 async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
-    """Return what an apply would do to the open changes, and write nothing. It needs only the right `r`.
+    """Return the effects of an apply on the open changes, and write nothing. It needs only the right `r`.
 
     The revisions are ignored. With the parameters of a review or a time, the answer is that for such an apply.
     """
