@@ -1,6 +1,6 @@
 """The keys of one configuration, their changes and their history (docs/reference/keys.md)."""
 
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 import msgspec
 
@@ -9,7 +9,23 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.results.aliases import Time
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
-Spelling: TypeAlias = Literal["auto", "kept", "text", "json"]
+Spelling: TypeAlias = Literal["auto", "kept", "text", "json", "boolean", "number"]
+WarningCode: TypeAlias = Literal[
+    "type-changes",
+    "stays-text",
+    "loses-digits",
+    "unlike-before",
+    "line-break-kept",
+    "other-spelling",
+    "two-spellings",
+    "similar-key",
+    "overridden",
+    "still-used",
+    "item-exists",
+    "schema-unenforced",
+    "meeting",
+    "other",
+]
 
 
 class KeyEdit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -21,7 +37,23 @@ class KeyEdit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """None removes the key. It must be given, so that a forgotten field removes nothing."""
     spelling: Spelling = "auto"
     """`auto`: a key keeps its type if the value fits it, and a new one is a number or a boolean if it looks like one.
-    `kept`: the same, but a new key is a text. `text`: always a text. `json`: a scalar or a list in JSON."""
+    `kept`: the same, but a new key is a text. `text`: always a text. `json`: a scalar or a list in JSON.
+    `boolean` and `number`: that type, in any usual spelling, such as `off` or `1e-4`."""
+
+
+class ItemEdit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """An item to add to a list, or to remove from it. The other items and their comments stay."""
+
+    key: str
+    """Of the list."""
+    action: Literal["add", "remove"]
+    value: str | None = None
+    """The item. A removal names either this or ``index``, and takes all equal items."""
+    index: int | None = None
+    """Counted from 0, in the list as the earlier edits have left it. Without it, a new item goes to the end,
+    unless the list has it already."""
+    spelling: Spelling = "auto"
+    """As for a key. With `auto` and `kept`, the item gets the type of the other items if it fits that."""
 
 
 class ConfigKey(msgspec.Struct, rename="camel"):
@@ -30,13 +62,34 @@ class ConfigKey(msgspec.Struct, rename="camel"):
     key: str
     """A dotted name. In a document for some profiles, `@` and their names follow."""
     value: str
-    """Without quotes and escapes. A list, a reference and a partly masked text are as they are written."""
+    """Without quotes and escapes. A list is JSON. A reference and a partly masked text are as they are written."""
     type: KeyType
     """`section` is one without keys. Properties have only texts and lists."""
     is_hidden: bool = False
     """The value has masks."""
     obstacle: str = ""
     """Why it cannot be set, as far as that is known beforehand."""
+    typed: Any = None
+    """The value as applications read it: a text, a number, a boolean, a list, or None for null. It has the same masks.
+    HTTP also has null if JSON or 64 bits cannot hold one of its numbers."""
+    comment: str = ""
+    """The comments directly above the key and in its line, with masks and without their signs."""
+
+
+class KeyWarning(msgspec.Struct, rename="camel"):
+    """A warning about a change of keys, for programs that translate it or ask before the write."""
+
+    code: WarningCode
+    text: str
+    """In English, as in ``warnings``."""
+    key: str = ""
+    """As the edit names it. Empty if the warning is about the whole change."""
+    arguments: dict[str, str] = {}
+    """They depend on the code, and never quote a value."""
+    needs_consent: bool = False
+    """The application may not get what the author means, so ask a person before the write."""
+    instead: Spelling | None = None
+    """The spelling that gives the other meaning of the same value, if there is one."""
 
 
 class KeyChange(msgspec.Struct, rename="camel"):
@@ -99,12 +152,16 @@ class KeyHistory(msgspec.Struct, rename="camel"):
 class KeysRequest(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     """The body of a request that changes keys."""
 
-    edits: list[KeyEdit]
+    edits: list[KeyEdit] = []
     plan: RolloutPlan | None = None
     """Makes the change in steps."""
     expected: dict[str, ConfigKey | None] = {}
     """Keys as the caller saw them; None for a missing one. The change is refused if one differs now.
     Masked values are not compared."""
+    items: list[ItemEdit] = []
+    """Made in their order, after ``edits``. A key is in only one of the two."""
+    exact: bool = False
+    """Add a new key as it is spelled, even if Spring takes it for an existing one."""
 
 
 class KeysChanged(msgspec.Struct, rename="camel"):
@@ -121,3 +178,5 @@ class KeysChanged(msgspec.Struct, rename="camel"):
     warnings: list[str]
     meetings: list[Meeting] = []
     """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""
+    coded_warnings: list[KeyWarning] = []
+    """The same as ``warnings``, in the same order. Servers before 0.7.0 have none."""
