@@ -287,9 +287,20 @@ class Steps(RuleBasedStateMachine):
                 meant[item] = meant[item] | {"is_secret": True}
             if base[item] and self.model.is_secret(item):
                 base[item] = base[item] | {"is_secret": True}
+            if keys := self.find_own_keys(item, meant[item], base[item]):
+                meant[item] = {key: meant[item][key] for key in keys}
+                base[item] = {key: base[item][key] for key in (*keys, "description")}
         self.write(
             Change("undo", meant, base, source), way, lambda client, **terms: client.changes.undo(source.id, **terms)
         )
+
+    def find_own_keys(self, item, before, after):
+        """Return the keys to which an undo keeps if others have changed. It needs the same attributes all along."""
+        versions = before, after, self.model.items.get(item)
+        if item.kind != "config" or not all(versions) or versions[1] == versions[2]:
+            return []
+        has_same_attributes = len({(each["description"], is_template(each)) for each in versions}) == 1
+        return [key for key in CONTENT_KEYS if has_same_attributes and before[key] != after[key]]
 
     # --- values
 

@@ -11,6 +11,7 @@ ENV_TYPE: Final = "env"
 ENV_VERSION: Final = 4
 """The first cluster version that has that type. Earlier ones store it as text."""
 ALL_TYPES: Final = TYPES | {ENV_TYPE}
+KEYED_FORMATS: Final = ("yaml", "properties", "json")
 TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
 
 
@@ -41,3 +42,9 @@ def format_of(data_id: str, type: str, *, name_decides_for: Collection[str] = ()
     """
     by_name = type_of_name(data_id)
     return by_name if type == DEFAULT_TYPE or by_name in name_decides_for else type
+
+
+def find_keyed_format(data_id: str, type: str) -> str | None:
+    """Return the format in which a configuration is read by key, or None if it has no keys."""
+    format = format_of(data_id, type)
+    return format if format in KEYED_FORMATS and not data_id.startswith("cipher-") else None

@@ -59,6 +59,10 @@ class ChangedItem(msgspec.Struct, rename="camel"):
     event_id: int
     """Its event in the history; 0 if there is none."""
     instance: ChangedInstance | None
+    keys: list[str] = []
+    """The first keys of a changed configuration whose values differ, with secrets masked."""
+    keys_count: int | None = None
+    """The number of all such keys. Null without the parameter `keys=true`, and if the versions cannot be compared."""
 
     namespace = Alias[str]("namespace_id")
     group = Alias[str]("group_name")

@@ -46,6 +46,7 @@ class Changes:
         kind: Sequence[str] = (),
         open_only: bool = False,
         with_clients: bool = False,
+        with_keys: bool = False,
         page_size: int = 100,
     ) -> Items[ChangeRow]:
         """Iterate over the pending requests and active rollouts, and then over the other changes, newest first.
@@ -56,8 +57,10 @@ class Changes:
             user, name: a part of the name of the author or reviewer, and of the name of an item.
             kind: only these kinds of a ``ChangeRow``.
             with_clients: count who has received each change. The server asks all members for that.
+            with_keys: name the changed keys of each listed configuration.
         """
         filters = {"namespaceId": namespace, "since": since, "until": until, "user": user, "name": name, "kind": kind}
+        filters["keys"] = with_keys
         if data_id:
             filters |= {"namespaceId": namespace or self._remote.namespace, "groupName": group, "dataId": data_id}
         query = {"open": open_only, "clients": with_clients, **{field: it for field, it in filters.items() if it}}

@@ -4,13 +4,17 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nacos_core.features.changes.api import applies, changes, planned, receipts
+from nacos_core.features.changes.api import applies, changes, keys, planned, receipts
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.writes import Step
+
+
+def _open(host: Host) -> None:
+    host.keep(keys.KnownKeys())
 
 
 def _steps(host: Host) -> Iterator[Step]:
     yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=receipts.passes_batch)
 
 
-FEATURE: Final = Feature(endpoints=[changes, applies, planned], steps=_steps)
+FEATURE: Final = Feature(endpoints=[changes, applies, planned], open=_open, steps=_steps)

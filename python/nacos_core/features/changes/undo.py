@@ -23,7 +23,7 @@ from nacos_core.replication.commands import Command
 from nacos_core.results.changes import Code
 
 if TYPE_CHECKING:
-    from nacos_core._core import GrayView, HistoryEvent
+    from nacos_core._core import ConfigView, GrayView, HistoryEvent
     from nacos_core.common.names import Key
     from nacos_core.replication.state_machine import StateMachine
 
@@ -39,11 +39,11 @@ _WITHOUT_EFFECT: Final = {
 class Obstacle(Exception):
     """A change cannot be taken back now."""
 
-    def __init__(self, code: Code, change: Change, why: str, names: Sequence[str] = ()) -> None:
+    def __init__(self, code: Code, change: Change, why: str, names: Sequence[str] = (), remedy: str = "") -> None:
         more = f" and {len(names) - NAMED_COUNT_MAX} more" if len(names) > NAMED_COUNT_MAX else ""
         self.code, self.names = code, list(names[:NAMED_COUNT_MAX])
         listed = f": {', '.join(self.names)}{more}" if names else ""
-        super().__init__(f"{change.id} cannot be taken back: {why}{listed}")
+        super().__init__(f"{change.id} cannot be taken back: {why}{listed}{remedy}")
 
 
 class Undo:
@@ -56,6 +56,10 @@ class Undo:
         self._events: dict[Key, list[HistoryEvent]] = {}
         self._expired: list[str] = []
         self._count = 0
+        self.merged: list[Key] = []
+        """The configurations in which it takes back only its keys, because others have changed since."""
+        self.changed_again: list[str] = []
+        """Those of its keys that a later change has set too."""
 
     def add(self, item: Item) -> None:
         """Add an item of the change."""
@@ -102,7 +106,16 @@ class Undo:
         if names and (by := self._change.undone_by):
             raise Obstacle("undone", self._change, f"{by.id} has done that already", names)
         if names:
-            raise Obstacle("changed", self._change, "this has changed since", names)
+            keys = ", ".join(list(dict.fromkeys(self.changed_again))[:NAMED_COUNT_MAX])
+            remedy = f". A later change has set {keys} again: take that one back first, or use `config key set`"
+            raise Obstacle("changed", self._change, "this has changed since", names, remedy if keys else "")
+
+    def find_versions(self, key: "Key") -> "tuple[ConfigView, ConfigView] | None":
+        """Return the formal versions of a configuration before and after the change, if it has had both."""
+        events = sorted((each for each in self._events.get(key, ()) if each.gray is None), key=lambda each: each.id)
+        if not events or events[0].operation == "I" or events[-1].updated is None:
+            return None
+        return events[0].config, events[-1].updated
 
     def _undo_apply(self) -> ApplyChanges:
         state, record = self._state, self._change.record

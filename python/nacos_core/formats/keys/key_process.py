@@ -14,6 +14,7 @@ from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
+from nacos_core.formats.keys.reversal import revert_keys
 from nacos_core.formats.masking.hiding import hide_pair
 from nacos_core.formats.masking.secret_values import Secret
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
@@ -23,7 +24,14 @@ _KEPT_CHARACTERS_MAX: Final = 256 * 1024
 """Contents that stay read. The result of a change is often the base of the next."""
 _ENTRY_CHARACTERS: Final = 1024
 """Stands for the memory of a kept content, however short it is."""
-_AnyQuestion = messages.ListKeys | messages.TraceKeys | messages.EditKeys | messages.RepeatEdits | messages.CompareKeys
+_AnyQuestion = (
+    messages.ListKeys
+    | messages.TraceKeys
+    | messages.EditKeys
+    | messages.RepeatEdits
+    | messages.RevertKeys
+    | messages.CompareKeys
+)
 
 _kept: dict[tuple[StoredContent, str, frozenset[str]], KeyedContent] = {}
 
@@ -159,6 +167,13 @@ def _repeat_on_base(asked: messages.RepeatEdits) -> EditedKeys:
     return EditedKeys(result.stored.content)
 
 
+def _revert(asked: messages.RevertKeys) -> messages.Reverted:
+    before, after, present = (_read(asked, each) for each in (asked.before, asked.after, asked.present))
+    if again := [key for key in after.list_changed(before) if present.differs(after, key)]:
+        return messages.Reverted("", [present.describe_change(after, key).key for key in again])
+    return messages.Reverted(revert_keys(asked.data_id, before, after, present).stored.content)
+
+
 def _compare(asked: messages.CompareKeys) -> messages.Differing:
     one, other = _read(asked, asked.one), _read(asked, asked.other)
     return messages.Differing([each for each in asked.keys if one.differs(other, each)])
@@ -174,6 +189,8 @@ def _answer(asked: _AnyQuestion) -> msgspec.Struct:
             return _edit(asked)
         case messages.RepeatEdits():
             return _repeat_on_base(asked)
+        case messages.RevertKeys():
+            return _revert(asked)
         case messages.CompareKeys():
             return _compare(asked)
 

@@ -97,6 +97,23 @@ class RepeatEdits(Question):
     """Takes the place of ``before``."""
 
 
+class RevertKeys(Question):
+    """Asks for ``Reverted``."""
+
+    before: Stored
+    after: Stored
+    """The versions around the change that is taken back."""
+    present: Stored
+
+
+class Reverted(msgspec.Struct):
+    """The present content without an earlier change."""
+
+    content: str
+    changed_again: list[str] = []
+    """Keys of that change that have changed since, with masks. If there are any, the content is empty."""
+
+
 class CompareKeys(Question):
     """Asks for ``Differing``."""
 

@@ -5,7 +5,7 @@ from functools import partial
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
-from nacos_core.formats.content_types import format_of
+from nacos_core.formats.content_types import find_keyed_format
 from nacos_core.formats.keys.outline import Outline, Uncertain
 from nacos_core.formats.keys.properties import PropertiesOutline
 from nacos_core.formats.keys.trees import JsonOutline, YamlOutline
@@ -31,8 +31,8 @@ class StoredContent(NamedTuple):
 
 def choose_format(data_id: str, type: str) -> str:
     """Return the format of a configuration. Raise ``Uncertain`` if it has no keys."""
-    format = format_of(data_id, type)
-    if data_id.startswith("cipher-") or format not in _OUTLINES:
+    format = find_keyed_format(data_id, type)
+    if format is None:
         raise Uncertain("only plain YAML, properties and JSON have keys")
     return format
 

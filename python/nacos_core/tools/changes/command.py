@@ -72,7 +72,8 @@ def list_changes(
     elif config is not None or group is not None:
         raise nacos_core.SettingsError("a timeline needs the name of its configuration: give --config DATA_ID")
     count = limit + 1  # one more shows whether the list is complete
-    found = list(islice(client.changes.list(namespace=only, with_clients=True, page_size=count, **filters), count))
+    listed = client.changes.list(namespace=only, with_clients=True, with_keys=True, page_size=count, **filters)
+    found = list(islice(listed, count))
     if not found and only not in ("", "*"):
         require_namespace(client, only)
     out.items(found[:limit], HEADS, build_row)

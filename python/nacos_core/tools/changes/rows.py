@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 
 HEADS: Final = ("ID", "WHEN", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY")
 _ACTIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
+_KEYS_COUNT_MAX: Final = 4
 _MESSAGE_CHARACTERS_MAX: Final = 80
 """In the list. ``show`` prints the whole message."""
 
@@ -53,7 +54,7 @@ def describe_item(item: ChangedItem) -> str:
     if item.gray_name and instance is None:
         return f"{action} gray release {item.gray_name} of {item.name}"
     if instance is None:
-        return f"{action} value {item.name}" if item.type == "value" else f"{action} {item.name}"
+        return f"{action} value {item.name}" if item.type == "value" else f"{action} {item.name}{_list_keys(item)}"
     fields = [
         f"{name} " + " -> ".join("as registered" if it is None else str(it).lower() for it in pair)
         for name, pair in (("enabled", instance.enabled), ("weight", instance.weight))
@@ -62,6 +63,13 @@ def describe_item(item: ChangedItem) -> str:
     if instance.metadata_keys:
         fields.append(f"metadata {', '.join(instance.metadata_keys)}")
     return f"{action} {instance.ip}:{instance.port} of {item.name}: {'; '.join(fields)}".removesuffix(": ")
+
+
+def _list_keys(item: ChangedItem) -> str:
+    if not item.keys_count:
+        return ""
+    named = item.keys[:_KEYS_COUNT_MAX]
+    return f": {', '.join(named)}" + (f" and {item.keys_count - len(named)} more" * (item.keys_count > len(named)))
 
 
 def describe_clients(clients: ChangeClients | None) -> str:

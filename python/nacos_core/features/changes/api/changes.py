@@ -16,6 +16,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Denied
 from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
+from nacos_core.features.changes.api.keys import name_keys
 from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index
 from nacos_core.features.changes.edits import pair_edits
@@ -51,6 +52,7 @@ SCANS_COUNT_MAX: Final = 20_000
 _LISTED_COUNT: Final = 3
 
 _ID: Final = text("id", "Id of the change, such as `change-812`.", required=ALWAYS, strip=True)
+_KEYS: Final = flag("keys", "Name the changed keys of each listed configuration.")
 
 
 def _paths(end: str = "") -> tuple[str, str]:
@@ -83,6 +85,7 @@ class FindChanges(Parameters):
     )
     is_open: bool = flag("open", "Only pending requests and active rollouts.")
     has_clients: bool = flag("clients", "Count the clients of each change. This asks all members.")
+    has_keys: bool = _KEYS
     page_size: int = positive("pageSize", f"Changes per page (default: 50, at most {PAGE_SIZE_MAX}).", default=50)
     cursor: Cursor | None = converted(Input("cursor", "`next` of the page before."), _read_cursor, None)
 
@@ -136,6 +139,8 @@ async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
     await call.context.background.run_steps(scan())
     if asked.has_clients:
         await count_clients(call, index, found)
+    if asked.has_keys:
+        await name_keys(call, found)
     page.changes = [row for row, _ in found]
     return page
 
@@ -169,6 +174,7 @@ class NamedChange(Parameters):
 
 class ChangeOfCluster(NamedChange):
     cluster: str = text("cluster", "That of its receipt. Any other cluster refuses the request.")
+    has_keys: bool = _KEYS
 
 
 @endpoint(GET(*_paths()), access="permission", response=ChangeDetails, statuses=(404,))
@@ -182,11 +188,14 @@ async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
     if rollout is not None:
         now_ms = rollout.round_ms if call.context.cluster.is_paused_copy else call.context.log_clock()
         details.evidence = call.context.state[Rollouts].summarize(rollout, now_ms)
+    undoing = Undoing(call, builder.change, None, "")
     try:
-        details.warnings = await warn_of_undo(call, await Undoing(call, builder.change, None, "").build())
+        details.warnings = [*await warn_of_undo(call, await undoing.build()), *undoing.warnings]
     except Obstacle as error:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
     await count_clients(call, index, [(row, builder)])
+    if asked.has_keys:
+        await name_keys(call, [(row, builder)])
     return details
 
 
@@ -219,7 +228,7 @@ class UndoneChange(Parameters):
 
 @endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409))
 async def undo_change(call: Call, asked: UndoneChange) -> NewChange:
-    """Take a change back as a whole, unless one of its items has changed since. This aborts an active rollout."""
+    """Take a change back as a whole, unless its keys or other items have changed since. It aborts an active rollout."""
     return await _undo(call, asked, None)
 
 

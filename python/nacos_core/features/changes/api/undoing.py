@@ -6,6 +6,7 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.api.keys import keep_later_keys
 from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.index import Index
 from nacos_core.features.changes.model import Change, Item
@@ -38,6 +39,8 @@ class Undoing:
         self._call, self._context, self._change = call, call.context, change
         self._author, self._message = author, message
         self._explain = partial(hide_usage, config_reader(call.context, call.request), ANY)
+        self.warnings: list[str] = []
+        """About the last command that it has built."""
 
     async def build(self) -> Command:
         """Return the command. Raise ``Obstacle`` if anything but a protection would refuse it now."""
@@ -52,6 +55,8 @@ class Undoing:
         await context.background.for_each(change.find_items(), add)
         command = undo.build()
         if isinstance(command, ApplyChanges):
+            await keep_later_keys(self._call, undo, command)
+            self.warnings = [f"later changes of other keys in {'/'.join(key)} stay" for key in undo.merged]
             names = command.find_outdated_values(context.state)
             await context.background.for_each(command.compare(context.hub), names.append)
             retired = (find_retired(context.state, command, each) for each in command.edits())
