@@ -26,8 +26,11 @@ class Forecast:
         """Check the requests and schedules by their rows right after the write."""
         before, named = self._before, {each.id for each in self._meetings if not each.id.startswith(_GRAY)}
         self._require(named <= before.keys(), "a meeting names an open change", named)
+        # The client first ends an earlier apply of its own, on which a schedule may have built.
+        has_replaced = self._change.action == "apply" and bool(before.keys() - after.keys())
         for id in self.find("outdated"):
-            self._require(before[id].is_stale, "`outdated` was true before", id)
+            is_stale = before[id].is_stale or (has_replaced and after[id].is_stale)
+            self._require(is_stale, "`outdated` was true before", id)
         if self._change.is_rolling:
             return  # its meetings describe the end of its steps
         for id in self.find("outdates"):

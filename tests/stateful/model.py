@@ -169,6 +169,23 @@ class Model:
         later = self.done[self.done.index(change) :]
         return any((each.after.get(item) or {}).get("is_secret") for each in later)
 
+    def find_start(self, release):
+        """Return the change that began a gray release. One that returns after a stop is as old as its content."""
+        start, formal = None, []
+        for change in reversed(self.done):
+            versions = (items.get(release.twin("config")) for items in (change.before, change.after))
+            formal += (content_of(each) for each in versions if each)
+            if release not in change.after:
+                continue
+            if start is not None:
+                content = content_of(start.after[release])
+                if content_of(change.before[release]) != content or content in formal:
+                    break
+                start = None
+            elif release not in change.before:
+                start = change
+        return start
+
     def list_masked_texts(self, namespace):
         own = [texts for item, texts in self.secret_texts.items() if item.namespace == namespace]
         return {text for texts in own for text in texts[-MASKED_TEXTS_COUNT:] if len(text) >= MASKED_LENGTH_MIN}

@@ -35,6 +35,8 @@ def _check_source(model, change, now):
     for item, keys in change.meant.items():
         if item.kind == "gray" and change.source.ends_rollout:
             yield "several gray releases at once"
+        if item.kind == "gray" and _has_old_terms(model, change.source, item, now):
+            yield "expired"
         if keys is None and item.kind == "config" and item.twin("gray") in model.items:
             yield "a later gray release"
         if item in model.secret_texts and _was_written_since(model, change.source, item):
@@ -42,6 +44,14 @@ def _check_source(model, change, now):
         is_replacing_template = keys and is_template(model.items.get(item, {}))
         if is_replacing_template and any(text in keys.values() for it in model.secret_texts.values() for text in it):
             yield "the retired text of a secret"
+
+
+def _has_old_terms(model, change, release, now):
+    """Return whether a change has replaced old terms of a gray release. Only the event that set them has them."""
+    if not (change.before.get(release) and change.after.get(release)):
+        return False
+    earlier = [each for each in model.done[: model.done.index(change)] if release in each.after]
+    return now - earlier[-1].time >= RETENTION
 
 
 def _was_written_since(model, change, item):

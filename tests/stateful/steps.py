@@ -359,7 +359,7 @@ class Steps(RuleBasedStateMachine):
         item, content = release.twin("config"), content_of(self.model.items[release])
         base, start = {release: content}, None
         if not overwrite and not content.items() <= self.model.items.get(item, {}).items():
-            start = next(it for it in reversed(self.model.done) if release in it.after and release not in it.before)
+            start = self.model.find_start(release)
             base[item] = content_of(start.before[item]) if item in start.before else None
         self.write(
             Change("promote_gray", {item: content, release: None}, base, start),

@@ -167,7 +167,8 @@ class Undo:
         # Any other event has the terms after its change, so the former ones are in the event just before it.
         earlier = self._configs.history_event_before(*item.key, event.id)
         if earlier is None or earlier.gray is None or revision_of(earlier.updated) != revision_of(event.config):
-            raise Obstacle("expired", self._change, "its history has expired")
+            why = "the history of its gray release has expired, so set the former terms with `nacos-core config gray`"
+            raise Obstacle("expired", self._change, why)
         return earlier.gray
 
     def _publish_again(self, item: Item, event: "HistoryEvent", release: "GrayView | None") -> PublishGray:
