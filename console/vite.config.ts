@@ -12,6 +12,7 @@ export default defineConfig(({ command }) => ({
     outDir: "build/site",
     target: "es2023",
     assetsInlineLimit: 0, // the Content-Security-Policy allows no data: addresses
+    cssCodeSplit: false, // see src/styles/of_views.ts
     modulePreload: { polyfill: false },
     license: { fileName: "licenses.md" },
     reportCompressedSize: false,

@@ -10,7 +10,9 @@ import { type ApiError, useForce, useReceipts, useReview } from "./api/client";
 import { START } from "./views";
 import "./styles/base.css";
 import "./styles/components.css";
+import "./styles/editor.css";
 import "./styles/shell.css";
+import "./styles/of_views";
 
 const error = signal<ApiError | undefined>(undefined);
 

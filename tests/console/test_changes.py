@@ -14,6 +14,7 @@ from console.test_configs import CONFIG, publish, published
 from console.test_review import log_in
 from console.test_services import instances, register
 from support.accounts import ADMINISTRATOR_PASSWORD
+from support.keys import change
 from support.node_process import NodeProcess
 from support.reviews import KEY, Team, User, id_of
 from support.webhook_receiver import Receiver
@@ -250,3 +251,24 @@ def test_former_lists_lead_to_changes(node: NodeProcess, open_view: OpenView, ol
     page = open_view(old)
     expect(page).to_have_url(f"http://{node.address}/nacos/ui/{new}")
     expect(page.get_by_role("navigation").locator("[aria-current]")).to_have_text("Changes")
+
+
+def test_keys_are_named_and_taken_back_after_others(node: NodeProcess, open_view: OpenView) -> None:
+    namespace, user = phrases.unique("keyed"), User(node.port, "")
+    content = "".join(f"{name}: 1\n" for name in "abcdef")
+    publish(node, namespace, "a.yaml", content)
+    assert change(user, dict.fromkeys("abcde", "2"), namespaceId=namespace).status == 200
+    assert change(user, {"f": "3"}, namespaceId=namespace).status == 200
+    page = open_view(f"changes?namespace={namespace}")
+    expect(page.locator(".changed-keys")).to_have_text(["f", "a, b, c, d and 1 more key"])
+    rows(page).nth(1).click()
+    expect(page.locator("summary .changed-keys")).to_have_text("a, b, c, d, e")
+    page.get_by_role("button", name="Take back").click()
+    expect(page.locator("dialog")).to_contain_text("Later changes of other keys stay.a.yaml: a, b, c, d, e")
+    assert accessibility_errors(page) == []
+    page.locator("dialog").get_by_role("button", name="Take back").click()
+    expect(page.get_by_text("Takes back")).to_be_visible()
+    expect(page.locator("summary .changed-keys")).to_have_text("a, b, c, d, e")
+    expect(page.locator(".cm-merge-a .cm-changedLine")).to_have_text([f"{name}: 2" for name in "abcde"])
+    expect(page.locator(".cm-merge-b .cm-changedLine")).to_have_text([f"{name}: 1" for name in "abcde"])
+    assert published(node, namespace, "a.yaml")["content"] == content.replace("f: 1", "f: 3")

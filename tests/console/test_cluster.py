@@ -69,6 +69,26 @@ def test_header_shows_a_missing_member_in_both_languages(cluster: ClusterProcess
     expect(page.get_by_role("region", name="故障")).to_contain_text(f"成员 {lost.address} 没有响应")
 
 
+def test_lost_majority_looks_worse_than_a_lost_member(cluster: ClusterProcess, open_view: OpenView) -> None:
+    leader, (first, second) = cluster.leader(), cluster.followers()
+    first.kill()
+    page = open_view("cluster", leader)
+    troubles = page.get_by_role("region", name="Troubles")
+    expect(troubles).to_contain_text(f"member {first.address} does not answer")
+    expect(troubles).not_to_contain_text("Outage")
+    amber = troubles.evaluate("each => getComputedStyle(each).color")
+    second.kill()
+    expect(troubles.get_by_role("paragraph").first).to_contain_text("Outage")
+    expect(troubles).not_to_have_css("color", amber)
+    assert accessibility_errors(page) == []
+    page.get_by_role("link", name="Overview").click()
+    lines = page.get_by_role("region", name="Troubles of the cluster").get_by_role("listitem")
+    expect(lines.first).to_contain_text("Outage")
+    expect(lines.first).not_to_have_css("color", amber)
+    expect(lines.filter(has_text=f"member {first.address} does not answer")).to_have_css("color", amber)
+    assert accessibility_errors(page) == []
+
+
 def test_missing_member_is_on_the_overview_and_the_service(cluster: ClusterProcess, open_view: OpenView) -> None:
     leader, lost = cluster.leader(), cluster.followers()[0]
     register(leader, "public", "orders", "10.0.0.1")

@@ -173,8 +173,7 @@ def test_keys_do_not_need_their_last_changes(node: NodeProcess, open_view: OpenV
 def test_unreadable_content_says_why(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("keys")
     publish(node, namespace, "a.xml", "<a/>", type="xml")
-    page = open_view(f"config?namespace={namespace}&group=G&name=a.xml")
-    page.get_by_role("link", name="Keys", exact=True).click()
+    page = open_view(f"keys?namespace={namespace}&group=G&name=a.xml")
     expect(page.locator(".state").filter(has_text="cannot be shown as keys")).to_contain_text("YAML")
     expect(button(page, "Add key")).to_have_count(0)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -34,3 +35,38 @@ def test_responses_are_not_cast() -> None:
     cast = re.compile(r"as unknown as|as any\b|pageItems as |await .*\) as [A-Z{]")
     files = {path: text for path, text in FILES.items() if path != SOURCES / "api" / "client.ts"}
     assert [path.name for path, text in files.items() if cast.search(text)] == []
+
+
+def test_only_the_start_imports_style_sheets() -> None:
+    """A sheet that is loaded with a view stays, and changes the views that the user opens afterwards."""
+    importers = {path.name for path, text in FILES.items() if re.search(r'import\b.*\.css"', text)}
+    assert importers == {"main.tsx", "of_views.ts"}
+
+
+def subjects_of(sheet: str) -> set[str]:
+    """Return what the outermost rules of a sheet start with: `.tabs` for `.tabs a:hover`, `.view.x` for `.view.x`."""
+    subjects, opened = set[str](), list[str]()
+    for head, sign in re.findall(r"([^{};]*)([{};])", re.sub(r"/\*.*?\*/", "", sheet, flags=re.DOTALL)):
+        if sign == "}":
+            opened.pop()
+        elif sign == "{":
+            opened.append(head.strip())
+            if [each for each in opened if not each.startswith("@media")] == [head.strip()]:
+                starts = [re.split(r"[\s:\[]", each.strip())[0] for each in re.split(r",(?![^(]*\))", head)]
+                subjects |= {re.sub(r"^\w+(?=\.)", "", each) for each in starts}
+    return subjects
+
+
+def test_no_two_style_sheets_define_one_class() -> None:
+    owners = defaultdict[str, list[str]](list)
+    for path in SOURCES.rglob("*.css"):
+        for subject in subjects_of(path.read_text()):
+            assert subject.startswith(".") or path.parent.name == "styles", f"{path.name} styles every {subject}"
+            owners[subject].append(path.name)
+    assert owners[".tabs"] == ["components.css"]
+    assert {name: sheets for name, sheets in owners.items() if name.startswith(".") and len(sheets) > 1} == {}
+
+
+def test_every_column_has_a_title() -> None:
+    """`isTitleHidden` keeps it for screen readers."""
+    assert [path.name for path, text in FILES.items() if 'title: ""' in text] == []

@@ -25,7 +25,6 @@ import { tags } from "@lezer/highlight";
 import { useEffect, useRef } from "preact/hooks";
 import { findProblems } from "./checks";
 import { t } from "./texts";
-import "./editor.css";
 
 const LANGUAGES: Record<string, () => Extension> = {
   yaml,

@@ -13,6 +13,8 @@ export interface Column<Row> {
   /** Name in the address when the table is ordered by it. */
   name: string;
   title: string;
+  /** Only screen readers get the title. */
+  isTitleHidden?: boolean;
   /** Width as a track of a CSS grid: `90px`, `minmax(120px, 2fr)`. */
   width: string;
   /** In a row without a link, the arrow keys move the focus to the element with `data-row-focus`. */
@@ -233,7 +235,7 @@ function Head<Row>({ column, order }: { column: Column<Row>; order: ReturnType<t
           {isOrdered && <Icon name="chevron" size={12} />}
         </button>
       ) : (
-        column.title
+        <span class={column.isTitleHidden ? "visually-hidden" : undefined}>{column.title}</span>
       )}
     </div>
   );

@@ -1,5 +1,4 @@
 import { queryValue, setQuery } from "../address";
-import "./tabs.css";
 
 export interface Tab {
   /** Value in the address. */

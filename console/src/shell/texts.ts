@@ -20,6 +20,7 @@ export const t = textsOf({
   noView: ["There is no such page", "页面不存在"],
   noViewText: ["Choose one from the menu.", "请从菜单中选择。"],
   otherPages: ["Other pages", "其他页面"],
+  outage: ["Outage", "服务中断"],
   password: ["Password", "密码"],
   refusedView: ["You lack the permission for this page", "您没有访问此页面的权限"],
   refusedViewText: ["An administrator can grant it.", "请联系管理员授予权限。"],

@@ -84,6 +84,40 @@ function describe({ kind, text, members, origin }: Trouble): string {
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);
 }
 
+/** With these kinds, a node takes no changes or refuses its clients. With the others, it still works. */
+const OUTAGES = new Set([
+  "awaiting_promotion",
+  "cluster_replaced",
+  "disk_full",
+  "disk_hangs",
+  "folder_damaged",
+  "lost_data",
+  "no_leader",
+  "no_majority",
+  "old_folder",
+  "other_history",
+  "primary_unreachable",
+  "removed",
+  "state_differs",
+  "state_disputed",
+]);
+
+/** The outage of another member is no worse than its loss. */
+export function isOutage({ kind, origin }: Trouble): boolean {
+  return OUTAGES.has(kind) && !origin;
+}
+
+/** The sign before a trouble. An outage has a word and a shape of its own, not only a colour. */
+export function Severity({ trouble }: { trouble: Trouble }) {
+  if (!isOutage(trouble)) return <Icon name="warning" />;
+  return (
+    <strong class="outage-tag">
+      <Icon name="alert" size={14} />
+      {t("outage")}
+    </strong>
+  );
+}
+
 export function TroubleText({ trouble }: { trouble: Trouble }) {
   // Only the text of the node has figures, such as how far a clock is ahead.
   return (
@@ -93,18 +127,23 @@ export function TroubleText({ trouble }: { trouble: Trouble }) {
   );
 }
 
+/** Load the troubles, outages first: a long list is cut. */
 export function useClusterTroubles() {
-  return useData((signal) => api.get("/nacos/v3/console/health/troubles", {}, signal), [], { refreshSeconds: 5 });
+  const load = async (signal: AbortSignal) => {
+    const troubles = await api.get("/nacos/v3/console/health/troubles", {}, signal);
+    return troubles.toSorted((a, b) => Number(isOutage(b)) - Number(isOutage(a)));
+  };
+  return useData(load, [], { refreshSeconds: 5 });
 }
 
 export function Troubles() {
   const { data } = useClusterTroubles();
   if (!data?.length) return null;
   return (
-    <section class="troubles" aria-label={t("troubles")} aria-live="polite" tabIndex={0}>
+    <section class={data.some(isOutage) ? "troubles bad" : "troubles"} aria-label={t("troubles")} aria-live="polite" tabIndex={0}>
       {data.map((each) => (
         <p key={each.text}>
-          <Icon name="warning" />
+          <Severity trouble={each} />
           <TroubleText trouble={each} />
         </p>
       ))}

@@ -10,7 +10,6 @@ import { confirm, toast, toastError } from "../../components/dialog";
 import { IconButton } from "../../components/icon_button";
 import { useAccountDetails } from "../../components/last_use";
 import { isAdministrator } from "../../session";
-import "./accounts.css";
 import { GiveRole, Grant, NewPassword } from "./dialogs";
 import { type Accounts, describe, type Permission, type Role, summarize, type User } from "./permissions";
 import { t } from "./texts";

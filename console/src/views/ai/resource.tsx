@@ -12,7 +12,6 @@ import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { currentTab, Tabs } from "../../components/tabs";
 import { Time } from "../../components/time";
-import "./ai.css";
 import { ChangeFiles, ChangeSettings, writePairs } from "./dialogs";
 import { Differences, Files } from "./files";
 import { Marks } from "./list";

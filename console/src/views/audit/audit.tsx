@@ -12,7 +12,6 @@ import { Filters } from "../../components/filters";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { fullTime, Time } from "../../components/time";
-import "./audit.css";
 import { ACTIONS, actionOf, type Entry, objectOf } from "./names";
 import { t } from "./texts";
 

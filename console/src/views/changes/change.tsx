@@ -19,7 +19,6 @@ import { Releases } from "./releases";
 import { Clients, Override, State } from "./tags";
 import { t } from "./texts";
 import { Obstacle, TakeBack } from "./undo";
-import "./changes.css";
 
 const REFRESH_SECONDS = 5;
 
@@ -29,7 +28,7 @@ export default function ChangePage() {
 }
 
 function OneChange({ id }: { id: string }) {
-  const found = useData((signal) => api.get(CHANGE, { id }, signal), [], { refreshSeconds: REFRESH_SECONDS });
+  const found = useData((signal) => api.get(CHANGE, { id, keys: true }, signal), [], { refreshSeconds: REFRESH_SECONDS });
   const requestId = found.data && findUnapplied(found.data.change);
   useEffect(() => void (requestId && redirect("review", { id: requestId })), [requestId]);
   if (requestId) return null;

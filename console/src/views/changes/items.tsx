@@ -11,6 +11,7 @@ import { Operation } from "../history/operation";
 import { Patch } from "../review/request";
 import { VALUE } from "../values/values";
 import { CHANGE, type Change, type Item, keyOfItem } from "./changes";
+import { ChangedKeys } from "./keys";
 import { t } from "./texts";
 
 /** Further differences are loaded when the user opens them. */
@@ -53,7 +54,7 @@ function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
     <details class="change-item" open={isOpen} onToggle={(event) => setIsOpen(event.currentTarget.open)}>
       <summary>
         <strong>{name}</strong> <span class="muted">{[hasNamespace && namespaceId, groupName].filter(Boolean).join(" / ")}</span>{" "}
-        {type === "value" && <span class="tag">{t("value")}</span>} <Operation change={item} />
+        {type === "value" && <span class="tag">{t("value")}</span>} <Operation change={item} /> <ChangedKeys of={item} />
       </summary>
       {isOpen && (
         <div>

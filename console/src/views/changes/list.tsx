@@ -10,7 +10,6 @@ import { ChangeFilters, readFilters } from "./filters";
 import { Removed } from "./removed";
 import { ChangeRows } from "./rows";
 import { t } from "./texts";
-import "./changes.css";
 
 const LIST = `${CHANGE}/list`;
 const REFRESH_SECONDS = 10;
@@ -31,7 +30,7 @@ export default function Changes() {
 
 function List() {
   const [pagesCount, setPagesCount] = useState(1);
-  const load = (signal: AbortSignal) => loadChanges({ ...readFilters(), namespaceId: namespace(), clients: true }, pagesCount, signal);
+  const load = (signal: AbortSignal) => loadChanges({ ...readFilters(), namespaceId: namespace(), clients: true, keys: true }, pagesCount, signal);
   const found = useData(load, [pagesCount], { refreshSeconds: REFRESH_SECONDS });
   return (
     <Show of={found}>

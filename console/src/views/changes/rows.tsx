@@ -5,9 +5,11 @@ import { namespaceName } from "../../session";
 import { describeFinding } from "../timeline/findings";
 import { isFailure } from "../timeline/words";
 import { type Change, countsOf, hrefOf, kindOf, namesOf } from "./changes";
+import { ChangedKeys } from "./keys";
 import { type Losses, useLosses } from "./losses";
 import { Clients, Override, State } from "./tags";
-import "./changes.css";
+
+const KEYS_COUNT_MAX = 4;
 
 export function ChangeRows({ changes }: { changes: readonly Change[] }) {
   const findLosses = useLosses(changes);
@@ -19,6 +21,7 @@ export function ChangeRows({ changes }: { changes: readonly Change[] }) {
             <a href={hrefOf(each)}>{namesOf(each)}</a>
             <State change={each} />
             <Override change={each} />
+            {each.items[0] && <ChangedKeys of={each.items[0]} countMax={KEYS_COUNT_MAX} hasName={each.itemsCount > 1} />}
           </span>
           <span class="why">{each.message}</span>
           <Time ms={each.time} />

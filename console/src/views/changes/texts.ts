@@ -51,6 +51,7 @@ export const t = textsOf({
   message: ["Reason", "原因"],
   metadata: ["Metadata", "元数据"],
   moreItems: ["{count} more are not shown.", "另有 {count} 项未显示。"],
+  moreKeys: ["and {count} more {key|keys}", "及另外 {count} 个配置项"],
   name: ["Name", "名称"],
   noEffect: ["It has changed nothing.", "它没有产生任何变更。"],
   noListeners: ["No client listens", "没有客户端监听"],
@@ -91,6 +92,10 @@ export const t = textsOf({
   since: ["From", "开始时间"],
   state: ["State", "状态"],
   takeBack: ["Take back", "撤销"],
+  takeBackKeys: [
+    "Everything that this change did is taken back together, also these keys. Later changes of other keys stay.",
+    "此变更的全部内容将一并撤销，包括以下配置项。其他配置项此后的修改将保留。",
+  ],
   takeBackText: [
     "Everything that this change did is taken back together. If a part of it has changed since, nothing is.",
     "此变更的全部内容将一并撤销。若其中某项此后已被修改，则不会撤销任何内容。",

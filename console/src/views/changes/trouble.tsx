@@ -10,7 +10,6 @@ import { ROLLOUT } from "../gray/rules";
 import { CHANGE, type Change, hrefOf, keyOfItem, loadChanges } from "./changes";
 import { State } from "./tags";
 import { t } from "./texts";
-import "./changes.css";
 
 const DELIVERY = "/nacos/v3/console/cs/config/delivery";
 const REFRESH_SECONDS = 10;

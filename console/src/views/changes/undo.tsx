@@ -8,6 +8,7 @@ import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { PublishDialog } from "../publish/dialog";
 import { CHANGE, type Change, type Details, namesOf } from "./changes";
+import { ChangedKeys } from "./keys";
 import { t } from "./texts";
 
 const OBSTACLES = {
@@ -24,6 +25,7 @@ const OBSTACLES = {
 export function TakeBack({ change, reload }: { change: Change; reload: () => void }) {
   const [isAsking, setIsAsking] = useState(false);
   const configs = [...change.items.filter((each) => each.type === "config"), ...change.filled];
+  const keyed = change.items.filter((each) => each.keysCount);
   const close = () => {
     setIsAsking(false);
     reload();
@@ -51,7 +53,10 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
           onPublish={takeBack}
           onClose={close}
         >
-          <p>{t("takeBackText")}</p>
+          <p>{t(keyed.length ? "takeBackKeys" : "takeBackText")}</p>
+          {keyed.map((each, number) => (
+            <ChangedKeys key={number} of={each} hasName />
+          ))}
           {change.kind === "apply" && !change.undoes && <p class="muted">{t("fromGit")}</p>}
         </PublishDialog>
       )}

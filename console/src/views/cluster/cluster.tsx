@@ -7,7 +7,6 @@ import { confirm, toast } from "../../components/dialog";
 import { formatBytes, formatNumber } from "../../components/numbers";
 import { isAdministrator } from "../../session";
 import { Charts } from "./charts";
-import "./cluster.css";
 import { Encryption, type EncryptionStatus } from "./encryption";
 import { problemsOfSites, Site, type Sites, StandbyLag } from "./sites";
 import { Storage } from "./storage";

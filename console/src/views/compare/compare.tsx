@@ -20,7 +20,6 @@ import { PublishDialog } from "../publish/dialog";
 import { Keys } from "./keys";
 import { loadPairs, loadValuePairs, type Pair, type State } from "./pairs";
 import { t } from "./texts";
-import "./compare.css";
 
 export default function Compare() {
   const here = namespace();

@@ -47,7 +47,7 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
   const mayWrite = may("w", "config", of.target);
   const missing = keys.filter((each) => each.state === "missing" && !each.obstacle).map((each) => each.key);
   return (
-    <section class="keys">
+    <section class="compared-keys">
       <table>
         <thead>
           <tr>

@@ -6,7 +6,6 @@ import { Difference } from "../../components/editor";
 import { HiddenDifference } from "./secrets";
 import { t } from "./texts";
 import { typeName } from "./types";
-import "./configs.css";
 
 const ATTRIBUTES = {
   type: "type",

@@ -4,6 +4,7 @@ import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { api } from "../../api/client";
 import { changedAttributes, type ConfigKey, type ConfigVersion, DEFAULT_GROUP, isSameVersion, isTemplate, keyText, type Terms } from "../../api/configs";
+import { typeOfName } from "../../api/formats";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Show, useData } from "../../components/data";
@@ -106,11 +107,14 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
             {base.user && ` · ${base.user}`}
           </span>
         )}
-        <span class="space" />
-        {!isNew && <ConfigTabs group={name.groupName} name={name.dataId} current="config" />}
-        {mayWrite && !isNew && <ActionButton text={t("remove")} icon="trash" onClick={() => setIsRemoving(true)} />}
-        {mayWrite && <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !isComplete} onClick={review} />}
+        {mayWrite && (
+          <span class="header-actions">
+            {!isNew && <ActionButton text={t("remove")} icon="trash" onClick={() => setIsRemoving(true)} />}
+            <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !isComplete} onClick={review} />
+          </span>
+        )}
       </header>
+      {!isNew && <ConfigTabs group={name.groupName} name={name.dataId} current="config" type={base.type} />}
       {!isNew && <Trouble name={name} />}
       <details class="attributes" open={isNew}>
         <summary>{t("attributes")}</summary>
@@ -122,7 +126,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
                 value={name.dataId}
                 onInput={(dataId) => {
                   setName({ ...name, dataId });
-                  change(({ type }) => ({ type: typeOf(dataId) ?? type }));
+                  change(({ type }) => ({ type: typeOfName(dataId) ?? type }));
                 }}
                 placeholder="application.yaml"
                 isRequired
@@ -181,20 +185,4 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
       )}
     </div>
   );
-}
-
-const ENDINGS: Record<string, keyof typeof TYPES> = {
-  yml: "yaml",
-  yaml: "yaml",
-  json: "json",
-  xml: "xml",
-  properties: "properties",
-  toml: "toml",
-  env: "env",
-  html: "html",
-  txt: "text",
-};
-
-function typeOf(name: string): string | undefined {
-  return ENDINGS[name.slice(name.lastIndexOf(".") + 1).toLowerCase()];
 }

@@ -19,7 +19,6 @@ import { exportConfigs } from "../transfer/archives";
 import { Removal } from "./removal";
 import { t } from "./texts";
 import { TYPES, typeName } from "./types";
-import "./configs.css";
 
 type Config = Data<"/nacos/v3/console/cs/config/search">["pageItems"][number];
 

@@ -7,7 +7,6 @@ import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { Difference } from "../../components/editor";
 import { t } from "./texts";
-import "./configs.css";
 
 interface HiddenProps {
   /** Undefined: the user may only view the configuration. */

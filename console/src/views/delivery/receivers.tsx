@@ -13,7 +13,6 @@ import { readsAll } from "../../session";
 import { Rejections } from "./rejections";
 import { SilentMembers } from "./silent";
 import { t } from "./texts";
-import "./receivers.css";
 
 type Delivery = Data<"/nacos/v3/console/cs/config/delivery">;
 export type Receiver = Delivery["clients"][number];
@@ -37,9 +36,8 @@ export default function Receivers() {
       <header>
         <h1>{key.dataId}</h1>
         <span class="muted">{key.groupName}</span>
-        <span class="space" />
-        <ConfigTabs group={key.groupName} name={key.dataId} current="receivers" />
       </header>
+      <ConfigTabs group={key.groupName} name={key.dataId} current="receivers" />
       <SilentMembers count={delivery.data?.silentMemberCount ?? 0} />
       {delivery.data && <Rejections delivery={delivery.data} />}
       <Show of={delivery}>

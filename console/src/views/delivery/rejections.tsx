@@ -1,7 +1,6 @@
 import type { ComponentChildren } from "preact";
 import type { Data } from "../../api/client";
 import { t } from "./texts";
-import "./receivers.css";
 
 const REASONS_SHOWN_COUNT = 5;
 const CLIENTS_SHOWN_COUNT = 3;

@@ -19,7 +19,6 @@ import { PublishDialog } from "../publish/dialog";
 import { ReleaseForm } from "./form";
 import { describeRelease, type GrayVersion, isStep, loadReleases, withFormalAttributes } from "./rules";
 import { t } from "./texts";
-import "./releases.css";
 
 type Clients = Data<"/nacos/v3/console/cs/config/delivery">["clients"];
 
@@ -49,7 +48,6 @@ export default function Releases() {
         <h1>{key.dataId}</h1>
         <span class="muted">{key.groupName}</span>
         <span class="space" />
-        <ConfigTabs group={key.groupName} name={key.dataId} current="releases" grayCount={loaded.data?.releases.length ?? 0} />
         {!edited && may("w", "config") && (
           <a class="button primary" href={href("releases", { ...query, edit: NEW })}>
             <Icon name="add" />
@@ -57,6 +55,7 @@ export default function Releases() {
           </a>
         )}
       </header>
+      <ConfigTabs group={key.groupName} name={key.dataId} current="releases" grayCount={loaded.data?.releases.length ?? 0} />
       <Show of={loaded}>
         {({ releases, formal, clients, silentCount }) => {
           const end = () => {

@@ -17,7 +17,6 @@ import { type Change, Operation } from "./operation";
 import { Restore } from "./restore";
 import { t } from "./texts";
 import { type Entry, loadTimeline } from "./timeline";
-import "./versions.css";
 
 const REFRESH_SECONDS = 10;
 /** Values of `with` in the address. Others are the ids of changes. */
@@ -54,9 +53,8 @@ function History({ name, entries, hasMore, reload }: HistoryProps) {
       <header>
         <h1>{name.dataId}</h1>
         <span class="muted">{name.groupName}</span>
-        <span class="space" />
-        <ConfigTabs group={name.groupName} name={name.dataId} current="versions" />
       </header>
+      <ConfigTabs group={name.groupName} name={name.dataId} current="versions" />
       <Trouble name={name} />
       {md5 && !events.some((each) => [each.oldMd5, each.newMd5].includes(md5)) && <p class="notice">{t("unknownVersion")}</p>}
       {shown ? (

@@ -23,7 +23,6 @@ import { KeyHistory } from "./history";
 import { loadPreview, type Preview, publishKeys, Review } from "./review";
 import { t } from "./texts";
 import { ValueDialog } from "./value";
-import "./keys.css";
 
 const REFUSED = 400;
 const CONFLICT = 409;
@@ -103,18 +102,17 @@ function Keys({ name }: { name: ConfigKey }) {
         <h1>{name.dataId}</h1>
         <CopyButton text={name.dataId} />
         <span class="muted">{name.groupName}</span>
-        <span class="space" />
-        <ConfigTabs group={name.groupName} name={name.dataId} current="keys" />
         {mayEdit && (
-          <>
+          <span class="header-actions">
             <button type="button" onClick={() => open(newRow(""))}>
               <Icon name="add" />
               {t("add")}
             </button>
             <ActionButton text={t("review")} kind="primary" isDisabled={!drafts.size || Boolean(problem)} onClick={review} />
-          </>
+          </span>
         )}
       </header>
+      <ConfigTabs group={name.groupName} name={name.dataId} current="keys" />
       <Trouble name={name} />
       {outdated.length > 0 && (
         <p class="notice" role="alert">

@@ -8,7 +8,6 @@ import { PublishDialog } from "../publish/dialog";
 import { PatchLines } from "../review/request";
 import { type Drafts, KEY, toRequest } from "./drafts";
 import { t } from "./texts";
-import "../review/review.css";
 
 export type Preview = Awaited<ReturnType<typeof loadPreview>>;
 

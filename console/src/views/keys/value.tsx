@@ -7,7 +7,6 @@ import { ValueField } from "../values/value_field";
 import { hasMask } from "../values/values";
 import { type Edit, findObstacle, isJson, newRow, type Row, type Spelling, startEdit } from "./drafts";
 import { t } from "./texts";
-import "../values/values.css";
 
 const SPELLINGS: readonly Spelling[] = ["auto", "text", "json"];
 

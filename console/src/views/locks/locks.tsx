@@ -55,7 +55,8 @@ function Locks({ found, isFiltered, reload }: { found: Found; isFiltered: boolea
   };
   const releaseColumn: Column<Lock> = {
     name: "release",
-    title: "",
+    title: t("release"),
+    isTitleHidden: true,
     width: "46px",
     cell: (each) => (
       <IconButton icon="trash" label={t("releaseNamed", { key: each.key })} onClick={() => void release(each)} />

@@ -10,7 +10,6 @@ import { fullTime } from "../../components/time";
 import type { ServiceKey } from "../services/types";
 import { type Neighbour, ServiceGraph } from "./graph";
 import { t } from "./texts";
-import "./map.css";
 
 const CALLERS = "/nacos/v3/console/ns/callers";
 const REFRESH_SECONDS = 10;

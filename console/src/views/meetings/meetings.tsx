@@ -10,7 +10,6 @@ import { useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
 import { may } from "../../session";
 import { t } from "./texts";
-import "./meetings.css";
 
 const TEXTS = {
   "aborts": "aborts",

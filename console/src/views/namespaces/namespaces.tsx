@@ -12,7 +12,6 @@ import { formatNumber } from "../../components/numbers";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, isLoggedIn, loadSession } from "../../session";
-import "./namespaces.css";
 import { type Protection, ProtectionDialog } from "./protection";
 import { t } from "./texts";
 

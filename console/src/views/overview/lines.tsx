@@ -6,7 +6,7 @@ import { href } from "../../address";
 import type { Data } from "../../api/client";
 import { Time } from "../../components/time";
 import { namespaceName, readsAll } from "../../session";
-import { type Trouble, TroubleText } from "../../shell/troubles";
+import { isOutage, Severity, type Trouble, TroubleText } from "../../shell/troubles";
 import { type Change, hrefOf, namesOf } from "../changes/changes";
 import { State } from "../changes/tags";
 import { translateReason } from "../rollouts/reasons";
@@ -65,7 +65,12 @@ function Line({ name, link, tag, namespaces, group, facts, timeMs, action }: Lin
 
 export function TroubleLine({ trouble }: { trouble: Trouble }) {
   const text = <TroubleText trouble={trouble} />;
-  return <li class="of-cluster">{readsAll() ? <a href={href("cluster")}>{text}</a> : text}</li>;
+  return (
+    <li class={isOutage(trouble) ? "of-cluster bad" : "of-cluster"}>
+      <Severity trouble={trouble} />
+      {readsAll() ? <a href={href("cluster")}>{text}</a> : text}
+    </li>
+  );
 }
 
 export function ServiceLine({ service, reload }: { service: Troubled; reload: () => void }) {

@@ -12,7 +12,6 @@ import { Connect } from "./connect";
 import { Lines, RejectionLine, RequestLine, RolloutLine, ServiceLine, TroubleLine } from "./lines";
 import { useChanges, useIsUnused, useRejections, useRequests, useServices } from "./parts";
 import { t } from "./texts";
-import "./overview.css";
 
 interface Part {
   name: "cluster" | "services" | "rejections" | "waiting";

@@ -37,8 +37,8 @@ function waitsForUser({ state, namespaces }: Change): boolean {
 }
 
 async function loadLatest(signal: AbortSignal) {
-  let found = await loadChanges({}, 1, signal);
-  if (found.hasMore && found.changes.at(-LATEST_COUNT)?.isOpen) found = await loadChanges({}, PAGES_COUNT_MAX, signal);
+  let found = await loadChanges({ keys: true }, 1, signal);
+  if (found.hasMore && found.changes.at(-LATEST_COUNT)?.isOpen) found = await loadChanges({ keys: true }, PAGES_COUNT_MAX, signal);
   const { changes, hasMore } = found;
   return {
     rollouts: changes.filter(waitsForUser),

@@ -14,7 +14,6 @@ import { useForecast } from "../meetings/forecast";
 import { FIRST_PLAN, PlanFields } from "./plan";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
-import "./publish.css";
 
 const CHARACTERS_MAX = 512;
 

@@ -11,7 +11,6 @@ import { formatBytes, formatNumber } from "../../components/numbers";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, session } from "../../session";
-import "./quotas.css";
 import { t } from "./texts";
 
 type Overview = Data<"/nacos/v3/console/cs/quotas">;
@@ -92,7 +91,7 @@ function Quotas({ overview }: { overview: Overview }) {
           },
           {
             name: "own",
-            title: "",
+            title: t("source"),
             width: "130px",
             cell: (each) => (each.ownCountMax > 0 || each.ownBytesMax > 0) && <span class="tag">{t("own")}</span>,
             isOptional: true,

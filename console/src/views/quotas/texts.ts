@@ -20,6 +20,7 @@ export const t = textsOf({
   own: ["own quota", "单独设置"],
   save: ["Save", "保存"],
   saved: ["The quota is saved", "配额已保存"],
+  source: ["Source", "来源"],
   title: ["Quotas", "配额"],
   usage: ["{usage} of {max}", "已用 {usage}，上限 {max}"],
 });

@@ -12,7 +12,6 @@ import { Hidden } from "../configs/secrets";
 import { findMatches, type Match, type Mode, patternOf, replaceMatches } from "./matches";
 import { type Applied, type Batch, PublishBatch } from "./publish";
 import { t } from "./texts";
-import "./replace.css";
 
 const CONTENTS = "/nacos/v3/console/cs/config/contents";
 

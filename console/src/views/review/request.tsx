@@ -14,7 +14,6 @@ import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
 import { HiddenNotice } from "../gray/notice";
 import { TimeField } from "../publish/time_field";
-import "./review.css";
 import { t } from "./texts";
 
 const PATH = "/nacos/v3/console/review/request";

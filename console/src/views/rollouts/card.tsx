@@ -11,7 +11,6 @@ import { may } from "../../session";
 import { Evidence, type Rollout } from "./evidence";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
-import "./rollouts.css";
 
 const TONES = { "running": "", "finished": "good", "paused": "warn", "waiting": "warn", "aborted": "warn", "taken-back": "bad" };
 

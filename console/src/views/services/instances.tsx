@@ -8,6 +8,7 @@ import { toast, toastError } from "../../components/dialog";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { useLocalRows } from "../../components/rows";
+import { Switch } from "../../components/switch";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may } from "../../session";
 import { changeInstances, removeInstances } from "./changes";
@@ -16,7 +17,6 @@ import { InstancePanel } from "./instance";
 import { metadataLine } from "./metadata";
 import { t } from "./texts";
 import { addressOf, type Instance, isRemovable, keyOf, type ServiceKey } from "./types";
-import "./services.css";
 
 /** Return a text by which addresses are in the order of their numbers. */
 function placeOf(instance: Instance): string {
@@ -177,15 +177,7 @@ function columnsOf(hasSites: boolean, change?: (instance: Instance, enabled: boo
       title: t("on"),
       width: "76px",
       cell: (row) => (
-        <button
-          type="button"
-          class="switch"
-          role="switch"
-          aria-label={t("switchOn", { name: addressOf(row) })}
-          aria-checked={row.enabled}
-          disabled={!change}
-          onClick={() => change?.(row, !row.enabled)}
-        />
+        <Switch label={t("switchOn", { name: addressOf(row) })} isOn={row.enabled} onChange={change ? (isOn) => change(row, isOn) : undefined} />
       ),
       isSortable: true,
     },

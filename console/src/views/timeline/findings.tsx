@@ -9,7 +9,6 @@ import type { TimedChange } from "./config_changes";
 import type { Lane } from "./lanes";
 import { t } from "./texts";
 import { describeReason, formatMoment, type InstanceEvent, isFailure } from "./words";
-import "./timeline.css";
 
 export const SOON_MS = 300_000;
 /** Spring Cloud deregisters and registers an instance whenever its configuration is refreshed. */

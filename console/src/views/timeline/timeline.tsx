@@ -16,7 +16,6 @@ import { buildLanes, EVENTS_COUNT_MAX, findStart, isWithin, nameOf, overlaps, se
 import { findPeriod, listChoices } from "./period";
 import { t } from "./texts";
 import type { History } from "./words";
-import "./timeline.css";
 
 const REFRESH_SECONDS = 10;
 const FINDINGS_COUNT_MAX = 3;

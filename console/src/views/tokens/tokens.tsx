@@ -16,7 +16,6 @@ import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
 import { isAdministrator } from "../../session";
 import { t } from "./texts";
-import "./tokens.css";
 
 interface Token {
   name: string;
@@ -58,7 +57,8 @@ export default function TokensView() {
   };
   const revokeColumn: Column<Token> = {
     name: "revoke",
-    title: "",
+    title: t("revoke"),
+    isTitleHidden: true,
     width: "46px",
     cell: (each) => (
       <IconButton icon="trash" label={t("revokeNamed", { name: each.name })} onClick={() => void revoke(each)} />

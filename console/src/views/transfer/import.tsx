@@ -135,7 +135,7 @@ function Configs({ preview }: { preview: Preview }) {
     { name: "state", title: t("state"), width: "90px", cell: (row) => <StateTag row={row} />, isSortable: true },
     {
       name: "detail",
-      title: "",
+      title: t("details"),
       width: "minmax(90px, 2fr)",
       cell: (row) =>
         row.state === "changed" && row.content !== null ? (

@@ -7,6 +7,7 @@ export const t = textsOf({
   compare: ["Compare", "比较"],
   content: ["Text in the content", "内容包含"],
   current: ["Published", "已发布"],
+  details: ["Details", "详情"],
   drop: ["A zip archive from Nacos or from here. You can also drop it here.", "从 Nacos 或此处导出的 zip 文件，也可以拖放到这里。"],
   equal: ["Equal", "相同"],
   existing: ["Existing configurations", "已存在的配置"],

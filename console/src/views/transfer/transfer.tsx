@@ -5,7 +5,6 @@ import { may } from "../../session";
 import { Export } from "./export";
 import { Import } from "./import";
 import { t } from "./texts";
-import "./transfer.css";
 
 export default function Transfer() {
   return (

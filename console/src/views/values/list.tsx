@@ -15,7 +15,6 @@ import { NewValue } from "./dialogs";
 import { Excerpt } from "./excerpt";
 import { t } from "./texts";
 import { loadValues, pathOf, type Value } from "./values";
-import "./values.css";
 
 /** Value of `new` in the address for a value whose name is still open. */
 const UNNAMED = "*";

@@ -13,7 +13,6 @@ import { may } from "../../session";
 import { completeReferences, markReferences } from "./editing";
 import { t } from "./texts";
 import { fullPath, pathOf, VALUE, type ValueKey } from "./values";
-import "./values.css";
 
 type Finished = Data<"/nacos/v3/console/cs/value/preview", "post">;
 

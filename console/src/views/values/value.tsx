@@ -13,7 +13,6 @@ import { Excerpt } from "./excerpt";
 import { t } from "./texts";
 import { Users } from "./users";
 import { type Details, hasMask, MASK, pathOf, VALUE, type Value } from "./values";
-import "./values.css";
 
 export default function ValuePage() {
   const path = queryValue("name");

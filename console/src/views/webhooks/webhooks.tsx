@@ -9,7 +9,6 @@ import { SelectField, TextField } from "../../components/fields";
 import { IconButton } from "../../components/icon_button";
 import { isAdministrator } from "../../session";
 import { t } from "./texts";
-import "./webhooks.css";
 
 const PATH = "/nacos/v3/admin/core/webhook";
 const FORMATS = [
