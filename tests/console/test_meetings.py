@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zipfile
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
@@ -17,6 +18,7 @@ from support.wire import phrases
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from playwright.sync_api import Locator, Page
 
@@ -154,6 +156,29 @@ def test_promotion_names_all_but_its_own_release(client: BlockingClient, namespa
     expect(page.locator(".meetings li")).to_have_text(
         [f"{namespace} / G / {NAME}: 此更改会使 {id} 过期，它将不会生效。"]
     )
+
+
+def test_import_names_the_open_changes_that_it_ends(
+    client: BlockingClient, namespace: str, open_view: OpenView, tmp_path: Path
+) -> None:
+    scheduled = schedule(client)
+    client.config.set("b.yaml", CONTENT, group="G")
+    rollout = client.config.set("b.yaml", "pool: 30\n", group="G", steps=SLOWLY).id
+    with zipfile.ZipFile(tmp_path / "a.zip", "w") as archive:
+        for name in (NAME, "b.yaml", "new.json"):
+            archive.writestr(f"G/{name}", '{"pool": 8}')
+    page = open_view(f"transfer?namespace={namespace}")
+    page.locator("input[type=file]").set_input_files(tmp_path / "a.zip")
+    button(page, "Import 3 configurations").click()
+    meetings = page.get_by_role("dialog").locator(".meetings li")
+    expect(meetings).to_have_count(2)
+    foreseen = sorted(meetings.all_inner_texts())
+    assert f"This change outdates {scheduled}" in foreseen[0]
+    assert f"This change aborts the rollout {rollout}" in foreseen[1]
+    assert accessibility_errors(page) == []
+    button(page, "Import").click()
+    expect(receipt(page)).to_be_visible()
+    assert sorted(receipt(page).locator("li").all_inner_texts()) == foreseen
 
 
 def test_other_warnings_of_a_receipt_are_shown(client: BlockingClient, namespace: str, open_view: OpenView) -> None:

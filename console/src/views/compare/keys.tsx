@@ -128,7 +128,7 @@ function CopyDialog({ of, preview, onCopied, onClose }: KeysProps & { preview: P
     >
       {keys.some((each) => hasMask(each.source ?? "")) && <p class="notice">{t("keysHaveSecret", { name: of.target })}</p>}
       {isTemplate && <p class="muted">{t("templatesText", { name: of.target })}</p>}
-      <Difference labels={[of.target, t("isNew")]} before={preview.hiddenBefore} after={preview.hiddenAfter} type={type} />
+      <Difference labels={[of.target, t("afterCopy")]} before={preview.hiddenBefore} after={preview.hiddenAfter} type={type} />
     </PublishDialog>
   );
 }

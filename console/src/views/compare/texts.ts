@@ -2,6 +2,7 @@ import { textsOf } from "../../texts";
 
 export const t = textsOf({
   absentIn: ["Not in {name}", "{name} 中不存在"],
+  afterCopy: ["After the copy", "复制后"],
   all: ["All", "全部"],
   allEqual: ["Both namespaces have the same contents", "两个命名空间的配置内容相同"],
   changedMeanwhile: [

@@ -1,4 +1,4 @@
-/** The gray releases that hide a change for which the node has no forecast: one that is stored already, or an import. */
+/** The gray releases that hide a change for which the node has no forecast: one that is stored already. */
 
 import { api } from "../../api/client";
 import { type ConfigKey, keyText, namespacesOf } from "../../api/configs";

@@ -3,8 +3,7 @@ import { namespace } from "../../address";
 import { currentVersion } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
-import { toApiError } from "../../components/data";
-import { confirm, Dialog, toast, toastError } from "../../components/dialog";
+import { Dialog, toast, toastError } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { Choice } from "../../components/fields";
 import { Icon } from "../../components/icons";
@@ -12,9 +11,8 @@ import { type Refusal, Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Hidden } from "../configs/secrets";
-import { findHidden, HiddenNotice } from "../gray/notice";
-import { UnknownMeetings } from "../meetings/meetings";
 import { importArchive, type Policy, type Preview, previewImport } from "./archives";
+import { ImportConfirmation } from "./confirmation";
 import { t } from "./texts";
 
 type Imported = Preview["configs"][number];
@@ -25,6 +23,7 @@ export function Import() {
   const [chosen, setChosen] = useState<{ file: File; preview: Preview }>();
   const [policy, setPolicy] = useState<Policy>("OVERWRITE");
   const [refused, setRefused] = useState<readonly Refusal[]>([]);
+  const [isAsking, setIsAsking] = useState(false);
   const [isOver, setIsOver] = useState(false);
   const namespaceId = namespace();
 
@@ -44,25 +43,15 @@ export function Import() {
   const importText = written.length === 1 ? t("importOne") : t("importMany", { count: written.length });
   const write = async () => {
     if (!chosen) return;
-    const releases = await findHidden(written.map(({ groupName, dataId }) => ({ namespaceId, groupName, dataId }))).then(
-      (hidden) => <HiddenNotice changes={hidden} />,
-      (error: unknown) => <UnknownMeetings reason={toApiError(error).message} />,
-    );
-    const newCount = written.filter((each) => each.state === "new").length;
-    const text = (
-      <>
-        <p>{t("importText", { count: newCount, replaced: written.length - newCount })}</p>
-        {releases}
-      </>
-    );
-    if (!(await confirm({ title: importText, namespace: namespaceId, text, action: t("import") }))) return;
     const result = await importArchive(chosen.file, namespaceId, policy);
     const failed = result.failData ?? [];
     setRefused(
       failed.map((each) => ({ key: { namespaceId, groupName: each.group, dataId: each.dataId }, reason: each.message || t("refused") })),
     );
+    setIsAsking(false);
     setChosen(undefined);
-    if (result.succCount || !failed.length) toast(t("imported", { count: result.succCount, skipped: result.skipCount }));
+    const counts = t("imported", { count: result.succCount, skipped: result.skipCount });
+    if (result.succCount || !failed.length) toast(counts, failed.length ? { title: t("incomplete"), isWarning: true } : {});
   };
 
   return (
@@ -111,7 +100,7 @@ export function Import() {
                 { value: "SKIP", text: t("skip") },
               ]}
             />
-            <ActionButton text={importText} kind="primary" isDisabled={!written.length} onClick={write} />
+            <ActionButton text={importText} kind="primary" isDisabled={!written.length} onClick={() => setIsAsking(true)} />
           </>
         ) : (
           <span class="muted">{t("drop")}</span>
@@ -119,6 +108,16 @@ export function Import() {
       </div>
       <Refusals refused={refused} />
       {chosen && <Configs preview={chosen.preview} />}
+      {chosen && isAsking && (
+        <ImportConfirmation
+          title={importText}
+          namespaceId={namespaceId}
+          written={written}
+          refusal={policy === "OVERWRITE" ? chosen.preview.refusal : ""}
+          onImport={write}
+          onClose={() => setIsAsking(false)}
+        />
+      )}
     </section>
   );
 }

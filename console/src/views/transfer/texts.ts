@@ -3,6 +3,7 @@ import { textsOf } from "../../texts";
 export const t = textsOf({
   application: ["Application", "应用"],
   archived: ["In the archive", "压缩包中"],
+  cancel: ["Cancel", "取消"],
   changed: ["Changed", "已更改"],
   compare: ["Compare", "比较"],
   content: ["Text in the content", "内容包含"],
@@ -29,6 +30,7 @@ export const t = textsOf({
     "New: {count}. Replaced: {replaced}. Clients get the new versions at once.",
     "新建：{count}。替换：{replaced}。客户端将立即获得新版本。",
   ],
+  incomplete: ["Some configurations were not imported", "部分配置未导入"],
   isNew: ["New", "新建"],
   name: ["Name", "名称"],
   nothing: ["The archive has no configurations", "压缩包中没有配置"],
