@@ -81,6 +81,15 @@ def test_a_and_aaaa_queries_return_the_addresses_of_their_type() -> None:
     assert world.ask("orders.DEFAULT_GROUP.public.nacos").flags & dns.flags.AA
 
 
+def test_name_outside_of_ascii_is_found_by_its_punycode() -> None:
+    world = World()
+    world.register("订单", at("10.0.0.1"), group="支付")
+    name = "订单.支付.public.nacos".encode("idna").decode()
+    assert world.records(name) == world.records(name.upper()) == world.records(f"10-0-0-1.{name}") == ["10.0.0.1"]
+    assert world.code(name.partition(".")[2]) == "NOERROR"
+    assert {world.code(f"{label}.g.public.nacos") for label in ("xn--", "xn--99999999999", "xn--ib9b")} == {"NXDOMAIN"}
+
+
 def test_srv_response_has_ports_weights_and_addresses() -> None:
     world = World()
     world.register("orders", at("10.0.0.1", 8080, weight=2.5), at("2001:db8::1", 8081), at("shop.example.com", 8082))

@@ -7,6 +7,7 @@ case are ambiguous. Such a query gets no instances, because those of the wrong s
 
 import ipaddress
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TypeAlias
 
@@ -18,6 +19,7 @@ Address: TypeAlias = ipaddress.IPv4Address | ipaddress.IPv6Address
 
 ZONE = "nacos"
 _PROTOCOLS = frozenset({"_tcp", "_udp"})
+_PUNYCODE_PREFIX = "xn--"
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +65,26 @@ Resolution: TypeAlias = FoundService | FoundPorts | FoundInstance | ParentZone |
 
 
 def resolve(labels: Sequence[str], lookup: Lookup, is_enforced: Callable[[str], bool]) -> Resolution:
-    """Resolve the labels before ``nacos``: as a full name, or else as a short one, which Nacos 3.3 has."""
+    """Resolve the labels before ``nacos``. Resolvers send a label outside of ASCII as ``xn--`` and its Punycode."""
+    found = _resolve_spelling(labels, lookup, is_enforced)
+    decoded = [_decode_label(each) for each in labels]
+    if decoded == [*labels] or not isinstance(found, ParentZone | Unknown):
+        return found
+    other = _resolve_spelling(decoded, lookup, is_enforced)
+    return found if isinstance(other, Unknown) else other
+
+
+def _decode_label(label: str) -> str:
+    if label.lower().startswith(_PUNYCODE_PREFIX):
+        with suppress(UnicodeError):
+            text = label.lower().removeprefix(_PUNYCODE_PREFIX).encode("ascii").decode("punycode")
+            if text.isprintable() and not text.isascii():  # Punycode can also spell surrogates
+                return text
+    return label
+
+
+def _resolve_spelling(labels: Sequence[str], lookup: Lookup, is_enforced: Callable[[str], bool]) -> Resolution:
+    """Resolve labels as a full name, or else as a short one, which Nacos 3.3 has."""
     found = _resolve_full(labels, lookup)
     if not labels or not isinstance(found, ParentZone | Unknown) or _is_full(labels, lookup, is_enforced):
         return found
