@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import socket
 import threading
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from socketserver import BaseRequestHandler, ThreadingTCPServer
 from typing import TYPE_CHECKING
 
 import anyio
@@ -109,6 +111,33 @@ def test_server_warns_of_http2_proxy(node: NodeThread, caplog: pytest.LogCapture
 def test_doctor_recognizes_proxy_without_http2(node: NodeThread) -> None:
     with web_server(400) as port:  # answers the beginning of HTTP/2 with a page
         assert "speaks only HTTP/1: forward TCP instead" in examine(node.port, port)
+
+
+@contextmanager
+def balancer(target: int, header: bytes) -> Iterator[int]:
+    """Run a balancer that sends a header first, and forwards one request and its answer. Yield its port."""
+
+    class Forward(BaseRequestHandler):
+        def handle(self) -> None:
+            with socket.create_connection(("127.0.0.1", target)) as server:
+                server.sendall(header + self.request.recv(4096))
+                self.request.sendall(server.recv(4096))
+
+    with ThreadingTCPServer(("127.0.0.1", 0), Forward) as listening:
+        threading.Thread(target=listening.serve_forever, args=(0.01,), daemon=True).start()
+        yield listening.server_address[1]
+        listening.shutdown()
+
+
+@pytest.mark.parametrize(
+    "header",
+    [b"PROXY TCP4 127.0.0.1 127.0.0.1 1 2\r\n", b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c" + bytes(12)],
+    ids=["v1", "v2"],
+)
+def test_doctor_recognizes_the_proxy_protocol(node: NodeThread, header: bytes) -> None:
+    with balancer(node.port, header) as http_port, balancer(node.port + 1000, header) as grpc_port:
+        found = examine(http_port, grpc_port).splitlines()
+    assert ["turn off the PROXY protocol" in each for each in found] == [True, True], found
 
 
 def test_doctor_names_closed_ports(node: NodeThread) -> None:

@@ -21,6 +21,7 @@ from nacos_core.client.http.location import AGENT, has_logins, locate, parse_sta
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
+    GETS_PROXY_PROTOCOL,
     PATH_REMEDY,
     TLS_ALERT,
     UNKNOWN_NAME,
@@ -278,6 +279,8 @@ def _explain_foreign(server: "ServerAddress", response: Response) -> str:
         return f"port {port} redirects to {response.headers.get('location', 'nowhere')}: clients need the final address"
     if not server.is_secure and demands_tls(status, response.body):
         return f"port {port} {USES_TLS}"
+    if (status, response.body) == (400, b"malformed request line"):  # nacos-core, although the request was valid
+        return f"port {port} {GETS_PROXY_PROTOCOL}"
     if status in (502, 503, 504):
         return f"a proxy at port {port} does not reach the server (status {status}): check the proxy's target"
     sender = response.headers.get("server")
@@ -290,7 +293,8 @@ def _explain_foreign(server: "ServerAddress", response: Response) -> str:
 def _explain_http_error(server: "ServerAddress", tls: "Tls | None", error: HttpFailure) -> str:
     place, reason = f"port {server.http_port} of {server.host}", first_reason(error)
     if problem := explain_tls_error(reason, tls):
-        return f"{place}: {problem}"
+        may_be_proxied = "WRONG_VERSION_NUMBER" in reason or "record layer" in reason
+        return f"{place}: {problem}" + ("; or turn off the PROXY protocol in its balancer" if may_be_proxied else "")
     if error.is_timeout and not error.was_sent:
         return f"{place} does not answer: a firewall may drop the connection, so open the port there"
     if not error.was_sent:

@@ -11,6 +11,10 @@ if TYPE_CHECKING:
     from nacos_core.client.tls import Tls
 
 USES_TLS: Final = "uses TLS: use https://"
+GETS_PROXY_PROTOCOL: Final = (
+    "gets other bytes before those of the client: turn off the PROXY protocol in the balancer (send-proxy of HAProxy, "
+    "proxy_protocol of nginx), because the server does not speak it"
+)
 UNKNOWN_NAME: Final = "is unknown on this machine"
 TLS_ALERT: Final = b"\x15\x03"
 """Beginning of an alert record (RFC 8446 section 5.1)."""
@@ -93,6 +97,8 @@ def explain_greeting(first: bytes) -> str:
     """Return why the first bytes from a gRPC port are not those of HTTP/2, to follow "port N"; empty if unknown."""
     if first.startswith(TLS_ALERT) or (first.startswith((b"HTTP/1", b"<")) and demands_tls(400, first)):
         return USES_TLS
+    if first.startswith(b"HTTP/1") and b"This port speaks gRPC" in first:  # nacos-core, to any other beginning
+        return GETS_PROXY_PROTOCOL
     if first.startswith((b"HTTP/1", b"<")):
         return "is reached through a proxy that speaks only HTTP/1: forward TCP instead"
     return ""
