@@ -1,12 +1,13 @@
 """Reads an export archive of Nacos, r-nacos or nacos-core as the rows of one namespace."""
 
 from collections.abc import Iterator
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final
 
 from nacos_core import limits
 from nacos_core.client.any_server.model import Remark, Row
 from nacos_core.domain.config import archive
+from nacos_core.domain.config.archive_names import is_system_file
 from nacos_core.domain.config.attributes import COLUMNS
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
@@ -14,7 +15,6 @@ from nacos_core.formats.content_types import type_of_name
 
 _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}
 _KEY: Final = ("tenant_id", "group_id", "data_id")
-_SYSTEM_FILES: Final = (".DS_Store", "Thumbs.db", "desktop.ini")
 _DECRYPTED: Final = "Nacos exports it decrypted and without its key: copy it from the database or a dump"
 _TEMPLATE: Final = "it is a template: use `config import`, or an archive of `config export --finished`"
 
@@ -64,8 +64,7 @@ def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Re
     for group, data_id, why in unpacked.refused:
         yield Remark("configurations", f"{namespace}/{group}/{data_id}", why)
     for entry in unpacked.unrecognized:
-        name = PurePosixPath(entry).name
-        if name not in _SYSTEM_FILES and not name.startswith("._"):
+        if not is_system_file(entry):
             yield Remark("configurations", entry, "the archive does not have it as GROUP/DATA_ID with its metadata")
     for (group, data_id), note in unpacked.converted.items():
         yield Remark("", f"{namespace}/{group}/{data_id}", note)

@@ -3,7 +3,7 @@
 import os
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
-from typing import IO, Final
+from typing import IO, TYPE_CHECKING, Final
 
 from nacos_core.client.administration.files import check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
@@ -12,12 +12,19 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Progress
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
+from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES, has_values
 from nacos_core.errors import SettingsError
-from nacos_core.results.config import BulkResult
+from nacos_core.results.config import BulkResult, Name
 from nacos_core.system.atomic_file import replace_atomically
+from nacos_core.system.platforms import PLATFORM
+
+if TYPE_CHECKING:
+    from nacos_core.domain.config.archive import Archive
 
 _NAMESPACE_ABSENT: Final = 22001
+_LAYOUT: Final = "move its configurations into {file}/configs/, and then "
+_UNREAD: Final = "this server does not find its file: pack the files without their folder, and with UTF-8 names"
 
 
 async def export(
@@ -48,8 +55,10 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
     """Publish the configurations of an archive."""
     if policy not in ("abort", "skip", "overwrite"):
         raise SettingsError(f"policy must be abort, skip or overwrite, got {policy!r}")
-    content = read_bytes(file)
-    if _has_templates(content) and not await has_values(remote.admin):
+    content = _read_archive(file)
+    unpacked = _unpack(content)
+    has_templates = any(each.values.lower() not in ("", "false") for each in unpacked.configs)
+    if has_templates and not await has_values(remote.admin):
         raise NotSupported(respell(f"{file} has templates, but {NO_VALUES}. Export it with --finished"))
     try:
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
@@ -61,6 +70,7 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
         warn(f"namespace {remote.namespace} did not exist, and was created")
     result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
+    result.fail_data += _list_left_out(unpacked, result)
     warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))
     change = remote.conclude(result) if result.succ_count else Change("", "unchanged", result)
     if result.fail_data:
@@ -70,10 +80,35 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
     return change
 
 
-def _has_templates(content: bytes) -> bool:
+def _read_archive(file: Path) -> bytes:
+    """Return the bytes of an archive. People also try a folder or a single configuration here."""
+    name = PLATFORM.quote(str(file))
+    if (file / ".metadata.yml").exists() and not (file / "configs").is_dir():
+        raise SettingsError(f"{file} is an unpacked archive: pack it again with its hidden files, as `zip -r` does")
+    if file.is_dir():
+        move = "" if any((file / each).is_dir() for each in ("configs", "namespaces")) else _LAYOUT.format(file=file)
+        use = option(f"`nacos-core config apply {name}`", "config.apply")
+        raise SettingsError(f"{file} is a folder, and no archive: {move}{use} publishes its files")
+    content = read_bytes(file)
+    if b"PK\x05\x06" not in content and not content.startswith(b"PK"):
+        use = option(f"`nacos-core config set DATA_ID --file {name}`", "config.set")
+        raise ServerRefused(f"{file} is no zip archive: {use} publishes a single file")
+    return content
+
+
+def _unpack(content: bytes) -> "Archive":
     from nacos_core.domain.config import archive, metadata_yaml
 
     try:
-        return any(each.values.lower() not in ("", "false") for each in archive.unpack(content).configs)
+        return archive.unpack(content)
     except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # the server says what is wrong
-        return False
+        return archive.Archive()
+
+
+def _list_left_out(unpacked: "Archive", result: BulkResult) -> list[Name]:
+    """Return the configurations that Nacos and older servers mention only among the unrecognized files."""
+    mentioned = {each.get("itemName", "").rpartition(" ")[2] for each in result.unrecognized_data}
+    reasons = {(each.group, each.data_id): each.why for each in unpacked.absent}
+    reasons |= {(it.group, it.data_id): _UNREAD for it in unpacked.configs if f"{it.group}/{it.data_id}" in mentioned}
+    failed = {(each.group, each.data_id) for each in result.fail_data}
+    return [Name(data_id, group, why) for (group, data_id), why in reasons.items() if (group, data_id) not in failed]

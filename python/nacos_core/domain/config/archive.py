@@ -22,12 +22,13 @@ from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
 from typing import IO, TYPE_CHECKING, Final, NamedTuple, TypeAlias, cast
+from unicodedata import normalize
 
 import msgspec
 
 from nacos_core import limits
 from nacos_core.common.text_files import NotText, decode
-from nacos_core.domain.config import metadata_yaml, rules
+from nacos_core.domain.config import archive_names, metadata_yaml, rules
 from nacos_core.domain.config.attributes import Attributes, by_api_name, by_field
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.system import clock
@@ -59,9 +60,8 @@ _FILE_SIGNATURE = b"PK\x01\x02"
 _UNREADABLE = (zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError, ValueError, RuntimeError, OverflowError)
 """Errors that ``zipfile`` raises for damaged archives."""
 _FIRST_YEAR_OF_ZIP = 1980
-_SYSTEM_FILES = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
-_MACOS_PREFIX = "._"
-"""Prefix of the files that macOS adds to an archive, one for each original file."""
+_UNKNOWN_ENCODING = "the encoding of its name is unknown: pack it with UTF-8 names, as `7z a -mcu=on` does"
+_ABSENT = f"{METADATA_V2} lists it, but the archive has no such file: add the file, or remove its item"
 _UTF8_BYTES_MAX = 4
 """Maximum length of one character. The rules for contents limit the number of characters."""
 
@@ -100,7 +100,9 @@ class Archive(msgspec.Struct):
     """Entries that are not configurations. Most are just names; others include the reason."""
     refused: list[Refused] = msgspec.field(default_factory=list)
     converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
-    """Notes about files with a byte-order mark, by group and data id."""
+    """Notes about files with a byte-order mark or a guessed name, by group and data id."""
+    absent: list[Refused] = msgspec.field(default_factory=list)
+    """Listed configurations without a usable file. As in Nacos, they are also unrecognized, and stop no import."""
 
 
 class _Sink:
@@ -243,7 +245,7 @@ def _unpack(data: bytes, bytes_max: int) -> Archive:
             if sum(each.compress_size for each in archive.infolist()) > len(data):  # each would read the same bytes
                 raise ArchiveRefused("its files overlap: pack it again")
             texts = _read(archive, _Budget(bytes_max))
-    except ArchiveRefused:
+    except (ArchiveRefused, MetadataIllegal):
         raise
     except _UNREADABLE as error:
         raise ArchiveRefused(f"it is no zip archive: {error}") from None
@@ -262,6 +264,8 @@ class _Texts(msgspec.Struct):
     """Why files cannot be imported, by group and data id. The group is empty if the name has none."""
     converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
     """See ``Archive.converted``."""
+    listing: "_Listing | None" = None
+    """The parsed metadata, if the names have needed it."""
 
 
 class _Budget(msgspec.Struct):
@@ -282,60 +286,61 @@ class _Budget(msgspec.Struct):
 
 
 def _read(archive: zipfile.ZipFile, budget: _Budget) -> _Texts:
-    texts = _Texts()
-    entries = {}
-    for entry in archive.infolist():
-        name = entry.filename.replace("\\", "/").removeprefix("./")  # older Windows programs write backslashes
-        if not _is_name(name):
-            texts.refused["", name if name.isprintable() else repr(name)] = "the name is not valid for a configuration"
+    texts, entries = _Texts(), archive.infolist()
+    folders = archive_names.find_folders(entries, (METADATA_V2, METADATA_V1))
+    others = []
+    for entry in entries:
+        names = (each.name for each in archive_names.list_inner_readings(entry, folders))
+        if (name := next((each for each in names if each in (METADATA_V1, METADATA_V2)), None)) is None:
+            others.append(entry)
             continue
-        if name.endswith("/"):
-            continue
-        if name in entries:
+        if name in texts.metadata:
             raise ArchiveRefused(f"{name} occurs twice")
-        entries[name] = entry
-    folder = _common_folder(entries)
-    for whole_name, entry in entries.items():
-        name = whole_name.removeprefix(folder)
-        is_metadata, key = name in (METADATA_V1, METADATA_V2), _config_key(name)
-        if not is_metadata and key is None:
-            texts.unrecognized.append(name)
-            continue
-        if _is_escaped(name):
-            texts.unrecognized.append(f"No configuration can have this name any more: {name}")
-            continue
         try:
-            content = _read_entry(archive, entry, budget, is_metadata=is_metadata)
-            text, note = decode(content)
+            texts.metadata[name] = decode(_read_entry(archive, entry, budget, is_metadata=True))[0]
         except (_Unreadable, NotText) as error:
-            if key is None:
-                raise ArchiveRefused(f"{name}: {error}") from None
-            texts.refused[key] = f"it is {error}" if isinstance(error, NotText) else str(error)
-            continue
-        if key is None:
-            texts.metadata[name] = text
-            continue
-        if content.startswith(BOM_UTF8):  # keep the mark: an export must restore the published content exactly
-            text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
-        texts.contents[key] = text
-        if note:
-            texts.converted[key] = note
+            raise ArchiveRefused(f"{name}: {error}") from None
+    texts.listing = _Listing(texts.metadata, len(others))
+    seen = set()
+    for entry in others:
+        reading = archive_names.choose(archive_names.list_inner_readings(entry, folders), texts.listing.find)
+        if key := _sort_out(reading, texts):
+            if key in seen:
+                raise ArchiveRefused(f"{reading.name} occurs twice")
+            seen.add(key)
+            try:
+                _add_content(texts, key, _read_entry(archive, entry, budget, is_metadata=False), reading)
+            except (_Unreadable, NotText) as error:
+                texts.refused[key] = f"it is {error}" if isinstance(error, NotText) else str(error)
     return texts
 
 
-def _common_folder(names: "Iterable[str]") -> str:
-    """Return the folder that contains all entries, with a slash, or an empty text.
+def _sort_out(reading: archive_names.Reading, texts: _Texts) -> tuple[str, str] | None:
+    """Return the group and data id of an entry. Note it instead if it is no configuration."""
+    name, key = reading.name, _config_key(reading.name)
+    if reading.is_unknown and key and METADATA_V2 not in texts.metadata:
+        texts.refused["", ascii(name)] = _UNKNOWN_ENCODING
+    elif not name or (reading.is_unknown and name.endswith("/")):
+        pass  # a folder
+    elif not reading.is_unknown and not _is_name(name):
+        texts.refused["", name if name.isprintable() else repr(name)] = "the name is not valid for a configuration"
+    elif key is None or reading.is_unknown:
+        texts.unrecognized += [] if name.endswith("/") else [name]
+    elif _is_escaped(name):
+        texts.unrecognized.append(f"No configuration can have this name any more: {name}")
+    else:
+        return key
+    return None
 
-    Archives get such a folder if a user unpacks them and then packs the folder instead of its files.
-    """
-    nested = {METADATA_V1: "", METADATA_V2: ""}
-    for name in names:
-        folder, _, rest = name.partition("/")
-        if name in nested:
-            return ""
-        if rest in nested:
-            nested[rest] = f"{folder}/"
-    return nested[METADATA_V2] or nested[METADATA_V1]
+
+def _add_content(texts: _Texts, key: tuple[str, str], content: bytes, reading: archive_names.Reading) -> None:
+    text, note = decode(content)
+    if content.startswith(BOM_UTF8):  # keep the mark: an export must restore the published content exactly
+        text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
+    texts.contents[key] = text
+    is_guessed = reading.is_guessed and METADATA_V2 not in texts.metadata
+    if notes := "; ".join(filter(None, (note, is_guessed and "its name is not UTF-8, and was read as GBK"))):
+        texts.converted[key] = notes
 
 
 def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, budget: _Budget, *, is_metadata: bool) -> bytes:
@@ -367,22 +372,33 @@ def _is_name(name: str) -> bool:
 
 def _config_key(name: str) -> tuple[str, str] | None:
     group, _, data_id = name.partition("/")
-    is_system_file = data_id in _SYSTEM_FILES or data_id.startswith(_MACOS_PREFIX)
-    return (group, data_id) if group and data_id and "/" not in data_id and not is_system_file else None
+    is_config = group and data_id and "/" not in data_id and not archive_names.is_system_file(name)
+    return (group, data_id) if is_config else None
 
 
-def _join(texts: _Texts) -> Archive:
-    if METADATA_V2 in texts.metadata:
-        return _read_v2(texts, texts.metadata[METADATA_V2])
-    return _read_v1(texts, texts.metadata.get(METADATA_V1, ""))
+class _Listing:
+    """The metadata of an archive with ``files_count`` other files."""
+
+    def __init__(self, metadata: dict[str, str], files_count: int) -> None:
+        self.items: dict[tuple[str, str], dict[str, str]] = {}
+        """Those of the second layout, by group and data id."""
+        self.applications: dict[str, str] = {}
+        """The lines of the first layout."""
+        if METADATA_V2 in metadata:
+            self.items = _parse_v2(metadata[METADATA_V2], files_count)
+        else:
+            self.applications = _parse_v1(metadata.get(METADATA_V1, ""))
+        self._spellings = {normalize("NFC", name): name for name in map("/".join, self.items) if not name.isascii()}
+
+    def find(self, name: str) -> str | None:
+        """Return ``group/dataId`` as it is listed; None if it is not."""
+        group, _, data_id = name.partition("/")
+        if (group, data_id) in self.items or _name_v1(group, data_id) in self.applications:
+            return name
+        return self._spellings.get(normalize("NFC", name))
 
 
-def _new_archive(texts: _Texts) -> Archive:
-    refused = [Refused(*key, why) for key, why in texts.refused.items()]
-    return Archive(unrecognized=texts.unrecognized, refused=refused, converted=texts.converted)
-
-
-def _read_v1(texts: _Texts, metadata: str) -> Archive:
+def _parse_v1(metadata: str) -> dict[str, str]:
     applications = {}
     if sum(map(metadata.count, "\n\r")) > 2 * limits.ARCHIVE_ENTRIES_COUNT_MAX:
         raise MetadataIllegal(f"{METADATA_V1} has more than {limits.ARCHIVE_ENTRIES_COUNT_MAX} lines")
@@ -391,16 +407,11 @@ def _read_v1(texts: _Texts, metadata: str) -> Archive:
         if line.strip() and not separator:
             raise MetadataIllegal(f"{METADATA_V1} line {number}: 'name=application' expected")
         applications[name.strip()] = application.strip()
-    archive = _new_archive(texts)
-    for key, content in texts.contents.items():
-        application_name = applications.get(_name_v1(*key), "")
-        archive.configs.append(ArchivedConfig(*key, content, application=application_name))
-    return archive
+    return applications
 
 
-def _read_v2(texts: _Texts, metadata: str) -> Archive:
+def _parse_v2(metadata: str, files_count: int) -> dict[tuple[str, str], dict[str, str]]:
     items = {}
-    files_count = len(texts.contents) + len(texts.refused) + len(texts.unrecognized)
     for item in metadata_yaml.read(metadata, files_count + ARCHIVE_ABSENT_COUNT_MAX):
         for name in ("dataId", "group"):
             if not item.get(name, "").strip():
@@ -408,14 +419,38 @@ def _read_v2(texts: _Texts, metadata: str) -> Archive:
         items[item["group"], item["dataId"]] = item
     if not items:
         raise MetadataIllegal(f"{METADATA_V2} lists no configuration")
+    return items
+
+
+def _join(texts: _Texts) -> Archive:
+    listing = texts.listing or _Listing(texts.metadata, len(texts.contents))
+    return _read_v2(texts, listing.items) if listing.items else _read_v1(texts, listing.applications)
+
+
+def _new_archive(texts: _Texts) -> Archive:
+    refused = [Refused(*key, why) for key, why in texts.refused.items()]
+    return Archive(unrecognized=texts.unrecognized, refused=refused, converted=texts.converted)
+
+
+def _read_v1(texts: _Texts, applications: dict[str, str]) -> Archive:
+    archive = _new_archive(texts)
+    for key, content in texts.contents.items():
+        application_name = applications.get(_name_v1(*key), "")
+        archive.configs.append(ArchivedConfig(*key, content, application=application_name))
+    return archive
+
+
+def _read_v2(texts: _Texts, items: dict[tuple[str, str], dict[str, str]]) -> Archive:
     archive = _new_archive(texts)
     unknown = [key for key in texts.contents if key not in items]
     archive.unrecognized += [f"Item not found in metadata: {group}/{data_id}" for group, data_id in unknown]
     for key, item in items.items():
         if key not in texts.contents:
-            if key in texts.refused or _is_escaped("/".join(key)):
-                continue
-            archive.unrecognized.append(f"Item not found in file: {key[0]}/{key[1]}")
+            if _is_escaped("/".join(key)):
+                archive.absent.append(Refused(*key, "no configuration can have this name any more"))
+            elif key not in texts.refused:
+                archive.unrecognized.append(f"Item not found in file: {key[0]}/{key[1]}")
+                archive.absent.append(Refused(*key, _ABSENT))
             continue
         type = item.get("type") or None  # Nacos omits the type of configurations that were published without one
         data_key = item.get("encryptedDataKey") or None

@@ -271,7 +271,7 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         raise  # its code makes the console offer to force it
     except ConfigRefused as error:
         raise NotCopied(responses.PARSING_FAILED, str(error)) from None
-    copied.fail_data += refused
+    copied.fail_data += refused + [Name(each.data_id, each.group, each.why) for each in unpacked.absent]
     copied.unrecognized_count = len(unpacked.unrecognized)
     copied.unrecognized_data = [{"itemName": name} for name in unpacked.unrecognized]
     copied.converted_data = [Name(data_id, group, why) for (group, data_id), why in unpacked.converted.items()]

@@ -77,7 +77,9 @@ async def preview_import(call: Call, asked: Import) -> ImportPreview:
 async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
     background, configs = call.context.background, call.context.hub.configs
     unpacked = await unpack_upload(call, packed)
-    found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]
+    found = [
+        ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused + unpacked.absent
+    ]
     rest_bytes = _CONTENT_BYTES_MAX
     compared: list[tuple[ImportedConfig, str, str, str]] = []
     accepted: list[tuple[ImportedConfig, PublishConfig]] = []
