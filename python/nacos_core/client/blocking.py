@@ -46,8 +46,10 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.cluster import BlockingCluster
     from nacos_core.client.administration.gray import BlockingGrayReleases
     from nacos_core.client.administration.keys import BlockingKeys
+    from nacos_core.client.administration.matches import BlockingMatches
     from nacos_core.client.administration.namespaces import BlockingNamespaces
     from nacos_core.client.administration.older_names import BlockingOlderNames
+    from nacos_core.client.administration.places import BlockingPlaces
     from nacos_core.client.administration.values import BlockingValues
     from nacos_core.client.administration.webhooks import BlockingWebhooks
 
@@ -316,6 +318,8 @@ class BlockingClient:
     webhooks: LazyPart["BlockingWebhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["BlockingCluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")
+    _places: LazyPart["BlockingPlaces"] = LazyPart("places", "Places")
+    _matches: LazyPart["BlockingMatches"] = LazyPart("matches", "Matches")
     _older: LazyPart["BlockingOlderNames"] = LazyPart("older_names", "OlderNames")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core.tools.shared.commands import command, flag
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
-from nacos_core.tools.shared.remote import connected
+from nacos_core.tools.shared.remote import connected, namespace_option
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -15,12 +15,13 @@ if TYPE_CHECKING:
 
 @command("doctor", epilog="The exit code is 1 if there are problems.")
 @flag("--security", help="check instead which steps to harden the site are missing")
+@namespace_option(help="the namespace of the application (public)")
 @connected()
 def main(out: Printer, client: BlockingClient, security: bool) -> int:
     """Check from this machine whether Nacos clients can use a server.
 
-    It checks HTTP, gRPC, TLS, login, clock, versions, proxies, and the troubles of the cluster. It contacts only the
-    servers of --server, and works with Nacos, too.
+    It checks HTTP, gRPC, TLS, login, clock, versions, proxies, the namespace, and the troubles of the cluster. It
+    contacts only the servers of --server, and works with Nacos, too.
     """
     if security:
         steps = client.access.hardening()
@@ -29,6 +30,7 @@ def main(out: Printer, client: BlockingClient, security: bool) -> int:
     found = client.cluster.diagnose()
     out.result([{"server": server, "findings": findings} for server, findings in found.items()])
     for server, findings in found.items():
-        out.text(server, *(f"  {each.outcome:<8} {each.check:<6} {each.text}" for each in findings))
+        width = max([6, *(len(each.check) for each in findings)])
+        out.text(server, *(f"  {each.outcome:<8} {each.check:<{width}} {each.text}" for each in findings))
     out.hint("This checks the way to the server. `nacos-core status` checks services and configurations.")
     return REFUSED if any(each.outcome == "problem" for findings in found.values() for each in findings) else DONE

@@ -13,6 +13,7 @@ from nacos_core.common.suggestions import guess_of
 from nacos_core.tools import COMPLETION_VARIABLE, SUMMARIES, TOOLS
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Argument, Command, Group, Option, combine, flag, option
+from nacos_core.tools.shared.guesses import hint_at_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -107,6 +108,8 @@ class Program(Group):
 
 def _guess_command(word: str) -> str:
     """Return a question that suggests a similar command; an empty text if there is none."""
+    if hint := hint_at_command("", word):
+        return hint
     options = {"version": "--version", "start": "serve", "service": "naming", "services": "naming"}
     if word in options:
         return f"; did you mean nacos-core {options[word]}?"

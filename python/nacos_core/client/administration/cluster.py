@@ -168,10 +168,11 @@ class Cluster:
 
     async def diagnose(self) -> "dict[str, list[Finding]]":
         """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
+        from nacos_core.client.administration.namespace_checks import can_be_asked, check_namespace
         from nacos_core.client.diagnosis import diagnose
 
         admin = self._remote.admin
-        return {
+        found = {
             str(server): await diagnose(
                 server,
                 environment=os.environ,
@@ -181,6 +182,9 @@ class Cluster:
             )
             for server in admin.servers
         }
+        if server := next((each for each in admin.servers if can_be_asked(found[str(each)])), None):
+            found[str(server)] += await check_namespace(Remote(admin.at(server), self._remote.namespace))
+        return found
 
 
 def _read_unmerged(found: Any) -> UnmergedChanges:

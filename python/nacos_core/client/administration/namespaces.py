@@ -11,6 +11,7 @@ from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, Server
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.suggestions import explain_unknown_namespace
 from nacos_core.errors import AlreadyExists, NacosCoreError
 from nacos_core.results.namespaces import NamespaceDetail, ProtectedNamespace
 
@@ -97,8 +98,7 @@ def _choose(known: list[NamespaceDetail], id: str) -> NamespaceDetail:
     for each in known:
         if each.namespace == id:
             return each
-    near = next((each.namespace for each in known if each.namespace.lower() == id.lower()), None)
-    raise NotFound(f"there is no namespace {id}" + (f"; is {near} meant?" if near else ""))
+    raise NotFound(explain_unknown_namespace(id, {namespace_of(it.namespace): it.namespace_show_name for it in known}))
 
 
 async def explain_missing(remote: Remote, namespace: str) -> str:

@@ -14,6 +14,7 @@ from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
+from nacos_core.tools.shared.target import quote
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -22,6 +23,10 @@ if TYPE_CHECKING:
 
 USERS: Final = live_names(lambda client, _: (each.username for each in client.users.list()))
 _OVERLAP: Final = kinds.seconds(1, OVERLAP_SECONDS_MAX)
+_NEXT: Final = (
+    "Next, `nacos-core role add ROLE {user}` gives the user a role, and `nacos-core permission add ROLE 'shop:*:*' r` "
+    "lets that role read the namespace shop. An application that registers instances needs rw."
+)
 
 main: Final = Group("user", "Show and change the users of a running server (nacos-core, or Nacos 3 or newer).")
 
@@ -49,13 +54,14 @@ def list_users(out: Printer, client: BlockingClient, details: bool) -> None:
         out.items(users, heads, row)
 
 
-@main.command("add", epilog=SOURCES)
+@main.command("add", epilog=f"{SOURCES} {_NEXT.format(user='USER')}")
 @argument("user")
 @connected(HASHING_SECONDS)
 def add(out: Printer, client: BlockingClient, user: str) -> None:
     """Create a user, without permissions until it has a role."""
     client.users.create(user, read_new_password(out, user))
     out.result({"added": user}, f"added {user}")
+    out.hint(_NEXT.format(user=quote(user)))
 
 
 @main.command("remove")

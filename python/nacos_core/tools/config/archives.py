@@ -13,7 +13,9 @@ from nacos_core.tools.changes.following import describe_outcome, hint_at_undo, s
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.questions import yes_option
 from nacos_core.tools.shared.remote import connected, in_group, namespace_option, unused_cache_option
+from nacos_core.tools.shared.target import quote
 from nacos_core.tools.shared.writing import force_option, reviewed
 
 if TYPE_CHECKING:
@@ -51,6 +53,10 @@ def export(
 ) -> int:
     """Export a namespace to an archive, or all namespaces to a folder."""
     if file is not None and folder is None and not prune:
+        if file.is_dir():
+            raise SettingsError(
+                f"{file} is a folder: give the name of a file, or --folder {quote(str(file))} for single files"
+            )
         target = sys.stdout.buffer if str(file) == "-" else file
         with out.progress("export") as bar:
             count = client.config.export_archive(target, finished=finished, progress=bar, **filters)
@@ -72,11 +78,13 @@ def export(
 @command("import")
 @argument("file", type=kinds.PATH)
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
+@yes_option
 @force_option
 @reviewed
 @in_group()
-def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
+def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, yes: bool, terms: Terms) -> int:
     """Publish the configurations of an archive."""
+    from nacos_core.domain.config.archive_names import is_system_file
     from nacos_core.results.config import BulkResult
 
     try:
@@ -95,9 +103,8 @@ def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: P
     hint = "it is there already (--policy skip or overwrite goes on)" if policy == "abort" else ""
     _print_some(out, "skipped", [(f"{it.data_id} {it.group}", it.message) for it in done.skip_data])
     _print_some(out, "not published", [(f"{it.data_id} {it.group}", it.message or hint) for it in done.fail_data])
-    _print_some(
-        out, "not recognized", [(it.get("itemName", ""), it.get("message", "")) for it in done.unrecognized_data]
-    )
+    others = [(it.get("itemName", ""), it.get("message", "")) for it in done.unrecognized_data]
+    _print_some(out, "not recognized", [it for it in others if not (out.is_for_person and is_system_file(it[0]))])
     return REFUSED if done.fail_data else DONE
 
 

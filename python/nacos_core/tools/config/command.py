@@ -11,6 +11,7 @@ import nacos_core
 from nacos_core.client.administration.notes import format_time
 from nacos_core.tools.changes.following import report_write, settle
 from nacos_core.tools.config.content import (
+    confirm_replacement,
     content_options,
     data_id_argument,
     print_difference,
@@ -20,7 +21,7 @@ from nacos_core.tools.config.content import (
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag, option
 from nacos_core.tools.shared.questions import beside_question, require_consent, should_ask, yes_option
-from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, require_namespace
+from nacos_core.tools.shared.remote import explain_absence, in_group
 from nacos_core.tools.shared.writing import force_option, in_steps
 
 if TYPE_CHECKING:
@@ -31,8 +32,6 @@ if TYPE_CHECKING:
     from nacos_core.results.config import ListedEvent
     from nacos_core.tools.shared.printer import Printer
 
-_LONG_COUNT: Final = 1000
-"""Longer lists are slow to load, so a bar is shown."""
 _EVENT: Final = kinds.numeral("an event number: `config history` lists them")
 _EVENT_HELP: Final = (
     "the version before this change or event; for the one that created the configuration, the first version"
@@ -70,10 +69,7 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
             with suppress(nacos_core.NacosCoreError):  # it warns if no leader confirms the data
                 list(client.namespaces.list())
     else:
-        missing = explain_missing_namespace(client)
-        raise nacos_core.NacosCoreError(
-            f"{data_id} of group {group} is not there: {missing or f'looked in namespace {client.namespace}'}"
-        )
+        raise nacos_core.NotFound(f"{data_id} of group {group} is not there: looked in namespace {client.namespace}")
 
 
 @main.command("set")
@@ -104,6 +100,8 @@ def publish(
     if version["cas_md5"] == "":  # as from a variable that a script has not set
         out.note("--cas is empty, so this write has no condition. For a new configuration, use --create-only")
     version["cas_md5"] = version["cas_md5"] or ""
+    if not version["create_only"]:
+        confirm_replacement(out, client, data_id, group, version)
     content = take_content(out, data_id, version)
     version["schema"] = "" if no_schema else schema and read_schema(schema)
     change = client.config.set(data_id, content, group=group, **version, **terms)
@@ -122,25 +120,13 @@ def remove(out: Printer, client: BlockingClient, data_id: str, group: str, terms
     change = client.config.unset(data_id, group=group, **terms)
     if change.state != "unchanged":
         settle(out, client, change)
+    elif sys.stderr.isatty() and (hints := explain_absence(client, data_id, group)):
+        out.note(f"{data_id} is not here: {'; '.join(hints)}")
     unchanged = f"{client.namespace} has no {data_id} of group {group}: nothing was changed"
     report_write(out, change, {"removed": True}, piped="done", done="done", unchanged=unchanged)
 
 
-@main.command("list")
-@argument("data_id", metavar="[PATTERN]", default="", help="data id; * matches any text, as in app-*")
-@option("--content", metavar="PATTERN", default="", help="content; * matches any text, as in *password*")
-@option("--tags", default="", help="separated by commas")
-@option("--application", default="", help="only those of this application")
-@option("--type", default="", help="separated by commas")
-@in_group("")
-def list_configs(out: Printer, client: BlockingClient, data_id: str, **filters: str) -> None:
-    """List configurations (default: of all groups)."""
-    with out.progress("listed", above=_LONG_COUNT) as bar:
-        found = list(client.config.list(data_id, progress=bar, **filters))
-    heads = ("DATA ID", "GROUP", "TYPE", "MD5", "APPLICATION")
-    if not out.items(found, heads, lambda each: (each.data_id, each.group, each.type, each.md5, each.application)):
-        require_namespace(client)
-        out.note(f"no configuration in namespace {client.namespace} matches")
+main.add_from("nacos_core.tools.config.listing", list="list_configs")
 
 
 @main.command("watch", is_endless=True)
@@ -179,7 +165,6 @@ def history(out: Printer, client: BlockingClient, data_id: str, group: str, coun
     ids = _find_changes(client, data_id, group, count) if out.is_for_person else {}
     events = islice(client.config.history(data_id, group=group, page_size=count), count)
     if not out.items(events, ("CHANGE" if ids else "EVENT", "WHAT", "WHEN", "FROM", "WHO", "WHY"), row):
-        require_namespace(client)
         raise nacos_core.NotFound(f"{data_id} of group {group} has no history")
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.client.administration.places import Place, Waiting, describe_places
+from nacos_core.errors import NacosCoreError
 from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.shared.commands import command
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
@@ -12,11 +14,12 @@ from nacos_core.tools.shared.remote import in_group
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
-    from nacos_core.results.config import ListeningClient, OtherRejection
+    from nacos_core.results.config import Delivery, ListeningClient, OtherRejection
     from nacos_core.tools.shared.printer import Printer
 
-_STATES: Final = ("rejected", "behind", "received", "applied")
+_STATES: Final = ("rejected", "behind", "waiting", "received", "applied")
 _MD5_CHARACTERS: Final = 8
+_NAMED_COUNT: Final = 10
 
 
 @command("delivery")
@@ -25,23 +28,52 @@ _MD5_CHARACTERS: Final = 8
 def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
     """Show which clients have received, applied or rejected a configuration; exit code 1 after a rejection."""
     found = client.config.delivery(data_id, group=group)
+    places = [] if found.exists else client._places.find(data_id, group)
+    waiting = _list_waiting(out, client, data_id, group)
     rows = [_row(each, " (does not listen)", "rejected") for each in found.other_rejections]
-    rows += [_row(each, f":{each.client_port}" if each.client_port else "", each.state) for each in found.clients]
+    rows += [_row(it, f":{it.client_port}" if it.client_port else "", _name_state(it)) for it in found.clients]
     rows.sort(key=lambda row: _STATES.index(row[3]))
     counts = Counter(row[3] for row in rows)
-    out.result(found)
+    clients = [out.merge(each, state=_name_state(each)) for each in found.clients]
+    out.result(out.merge(found, clients=clients, existsIn=places, waitingElsewhere=waiting))
     if rows:
         out.table(("CLIENT", "APPLICATION", "VERSION", "STATE", "REASON"), rows)
         out.text(", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state]))
+    asked = Place(client.namespace, group)
+    if not found.exists:
+        elsewhere = f"it exists in {describe_places(places, asked)}" if places else ""
+        hints = elsewhere, client._places.explain_missing_namespace()
+        out.note("; ".join(filter(None, (f"namespace {client.namespace} has no {data_id} of group {group}", *hints))))
     if not found.clients:
         out.note(f"no client listens to {data_id} of group {group}")
+    for place in waiting:
+        rest = f" and {len(place.clients) - _NAMED_COUNT} more" if len(place.clients) > _NAMED_COUNT else ""
+        names = ", ".join(place.clients[:_NAMED_COUNT]) + rest
+        out.note(f"waiting for {data_id} in {place.describe(asked)}, which lacks it: {names}")
+    _note_limits(out, found, has_received=bool(counts["received"]))
+    return REFUSED if counts["rejected"] else DONE
+
+
+def _list_waiting(out: Printer, client: BlockingClient, data_id: str, group: str) -> list[Waiting]:
+    try:
+        return client._places.list_waiting(data_id, group)
+    except NacosCoreError as error:
+        out.note(f"listeners in other namespaces were not checked: {error}")
+        return []
+
+
+def _name_state(client: ListeningClient) -> str:
+    """Return the state. The server counts a client as current if it has nothing, and there is nothing to get."""
+    return "waiting" if client.state in ("received", "applied") and not client.current_md5 else client.state
+
+
+def _note_limits(out: Printer, found: Delivery, *, has_received: bool) -> None:
     for each in found.not_listening:
         out.note(f"not counted: {each.application} at {each.address} {each.text}")
-    if counts["received"]:
+    if has_received:
         out.note("received means that the client has not reported whether it uses the version")
     if found.silent_member_count:
         out.note(f"clients are missing, because {found.silent_member_count} of the members did not respond")
-    return REFUSED if counts["rejected"] else DONE
 
 
 def _row(each: ListeningClient | OtherRejection, suffix: str, state: str) -> tuple[str, ...]:

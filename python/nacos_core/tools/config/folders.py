@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import os
 from collections import Counter
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
 import click
 
 from nacos_core.client.administration.folders import line_ends
+from nacos_core.common.names import namespace_of
+from nacos_core.common.suggestions import explain_unknown_namespace
+from nacos_core.errors import NacosCoreError
 from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, command, flag, option
@@ -68,7 +72,7 @@ def plan(
 
 @command("apply")
 @_scope_options
-@flag("-y", "--yes", help="do not ask before removals, or before changes outside of the context's namespace")
+@flag("-y", "--yes", help="do not ask before removals, new namespaces, or changes outside of the context's namespace")
 @flag("--one-by-one", help="give up all or nothing: for very many changes, or while members are being upgraded")
 @force_option
 @in_steps()
@@ -88,11 +92,14 @@ def apply(
     # Other commands stay in this namespace, so people expect that of a folder, too.
     has_own_namespace = context is not None or bool(os.environ.get("NACOS_CORE_NAMESPACE"))
     guards_namespace = has_own_namespace and should_ask(out, yes)
+    known = _list_namespaces(client) if should_ask(out, yes) else None
 
     async def confirm(found: Plan) -> bool:
         plans.append(found)
         _print_plan(out, found)
         if found.errors or (guards_namespace and not await _confirm_namespaces(out, found, client.namespace)):
+            return False
+        if known is not None and not await _confirm_creation(out, found, known):
             return False
         return await _confirm(out, 0 if yes else _count_removals(found))
 
@@ -118,6 +125,19 @@ async def _confirm_namespaces(out: Printer, found: Plan, own: str) -> bool:
         with beside_question(out) as screen:
             _print_differences(screen, found)
     return await out.confirm(f"This changes {', '.join(others)}, outside of your namespace {own}. Apply it?")
+
+
+def _list_namespaces(client: BlockingClient) -> dict[str, str]:
+    with suppress(NacosCoreError):  # only the suggestion is lost
+        return {namespace_of(each.namespace): each.namespace_show_name for each in client.namespaces.list()}
+    return {}
+
+
+async def _confirm_creation(out: Printer, found: Plan, known: dict[str, str]) -> bool:
+    """Ask before the name of a folder, which may be mistyped, becomes a namespace."""
+    for each in found.new_namespaces:
+        out.note(explain_unknown_namespace(each, known))
+    return not found.new_namespaces or await out.confirm(f"Create {', '.join(found.new_namespaces)}?")
 
 
 def _count_removals(found: Plan) -> int:

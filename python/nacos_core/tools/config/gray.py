@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 from nacos_core.client.administration.notes import describe_formal_change, format_time
 from nacos_core.errors import SettingsError
 from nacos_core.tools.changes.following import report_write, settle
-from nacos_core.tools.config.content import content_options, data_id_argument, take_content
+from nacos_core.tools.config.content import confirm_replacement, content_options, data_id_argument, take_content
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
 from nacos_core.tools.shared.remote import in_group
 from nacos_core.tools.shared.writing import force_option, message_option, reviewed
@@ -55,6 +55,7 @@ def start(out: Printer, client: BlockingClient, data_id: str, same_content: bool
     check_choice({f"--{name}": release[name] for name in ("percent", "labels", "ips", "tag")}, is_required=True)
     if same_content and (release.pop("content"), release.pop("file")) != (None, None):
         raise SettingsError("--same-content cannot be combined with a content")
+    confirm_replacement(out, client, data_id, release["group"], release)
     content = None if same_content else take_content(out, data_id, release)
     release.pop("yes", None)
     change = client.gray.start(data_id, content, **release, **terms)

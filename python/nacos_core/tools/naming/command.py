@@ -15,6 +15,7 @@ from nacos_core.tools.naming.addresses import format_address, parse_address, ser
 from nacos_core.tools.naming.drain import drain
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
+from nacos_core.tools.shared.questions import confirm_namespace, yes_option
 from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, require_namespace
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ main: Final = Group(
 @option("--weight", metavar="WEIGHT", type=kinds.number(0, 10_000), default=1.0, help="share of the requests (1.0)")
 @option("--metadata", metavar="NAME=VALUE", type=kinds.pair, multiple=True, help="may be repeated")
 @flag("--persistent", help="keep the instance until it is deregistered")
+@yes_option
 @in_group(passes=["server"])
 def register(
     out: Printer,
@@ -49,6 +51,7 @@ def register(
     metadata: Sequence[tuple[str, str]],
     persistent: bool,
     server: str,
+    yes: bool,
     **place: Any,
 ) -> None:
     """Register an instance until interrupted; a persistent instance stays registered."""
@@ -170,13 +173,22 @@ for _each in (past.history, past.callers, past.dismiss, drain):
 @option("--min", metavar="COUNT", type=int, help="list only the own site while this many instances serve there")
 @flag("--off", help="list all sites, whatever the namespace says")
 @flag("--unset", help="remove the minimum; a service then follows its namespace")
+@yes_option
 @in_group()
 def nearest(
-    out: Printer, client: BlockingClient, service: str | None, group: str, min: int | None, off: bool, unset: bool
+    out: Printer,
+    client: BlockingClient,
+    service: str | None,
+    group: str,
+    min: int | None,
+    off: bool,
+    unset: bool,
+    yes: bool,
 ) -> None:
     """Show or set for which services clients get only the instances of their own site."""
     check_choice({"--min": min, "--off": off, "--unset": unset})
     if min is not None or off or unset:
+        confirm_namespace(out, client, yes, is_warned=True)
         client.naming.set_nearest(service, group=group, minimum=0 if off else min)
     found = client.naming.nearest(service, group=group)
     out.result(found)

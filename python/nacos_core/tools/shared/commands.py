@@ -16,6 +16,7 @@ import click
 
 from nacos_core.common.suggestions import guess_of
 from nacos_core.tools.examples import find_examples
+from nacos_core.tools.shared.guesses import hint_at_command, hint_at_missing
 from nacos_core.tools.shared.spellings import put_command_first
 from nacos_core.tools.shared.words import Words
 
@@ -102,7 +103,8 @@ def _explain(error: click.UsageError) -> str:
     text = error.message
     if isinstance(error, click.BadParameter) and (parameter := error.param):
         name = parameter.opts[-1] if isinstance(parameter, click.Option) else parameter.human_readable_name
-        text = f"{name} is required" if isinstance(error, click.MissingParameter) else f"argument {name}: {text}"
+        hint = hint_at_missing(error.ctx.command_path, name) if error.ctx else ""
+        text = f"{name} is required{hint}" if isinstance(error, click.MissingParameter) else f"argument {name}: {text}"
     has_secrets = error.ctx and isinstance(error.ctx.command, Command) and error.ctx.command.has_secrets
     return _QUOTED.sub("", text) if has_secrets else text
 
@@ -214,7 +216,8 @@ class Group(_Program, click.Group):
         if first.startswith("-"):
             named = next((word for word in args if word in self.commands), "COMMAND")
             ctx.fail(f"options follow the command: {path} {named} {first}")
-        ctx.fail(f"unknown command {first!r}{guess_of(first, [f'{path} {name}' for name in listed])}")
+        hint = hint_at_command(path, first) or guess_of(first, [f"{path} {name}" for name in listed])
+        ctx.fail(f"unknown command {first!r}{hint}")
         return None
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":

@@ -46,9 +46,8 @@ def _explain(error: Exception, options: Mapping[str, Any]) -> str:
     from nacos_core.domain.config.rules import check_key
 
     if isinstance(error, AccessDenied) and error.is_anonymous:
-        return (
-            f"{error} (the server needs a login: give --username, or set {ADMIN_VARIABLE}, or run `nacos-core login`)"
-        )
+        remedy = f"give --username, or set {ADMIN_VARIABLE}, or run `nacos-core login`"
+        return f"the server needs a login: {remedy} (it says: {error})"
     if isinstance(error, ServerRefused) and not isinstance(error, AccessDenied | NotSupported):
         try:
             check_key(namespace_of(options.get("namespace")), options.get("group") or "", options.get("data_id") or "")

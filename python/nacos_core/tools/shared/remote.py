@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial, wraps
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
@@ -17,10 +17,11 @@ from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_
 from nacos_core.tools.shared import credentials, kinds
 from nacos_core.tools.shared.commands import combine, flag, option
 from nacos_core.tools.shared.own_node import find_own_node
+from nacos_core.tools.shared.questions import confirm_namespace
 from nacos_core.tools.shared.target import Target
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
     from contextlib import AbstractAsyncContextManager
 
     from nacos_core import BlockingClient
@@ -44,6 +45,11 @@ _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe
 """All other commands name their target in a terminal."""
 _HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "applies", "wait", "report", "backup")
 """All other commands may write, so they refuse a target that is in doubt."""
+_WARNED: Final = ("config set", "config gray start", "config import", "value set")
+"""A direct write of these warns by itself of a namespace that does not exist."""
+_CREATING: Final = (*_WARNED, "rollout start", "naming register", "ai publish")
+"""They would fill such a namespace. Other writes fail there, because their subject is missing."""
+_DEFERRING: Final = ("review", "at", "request", "steps")
 _LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
@@ -132,7 +138,7 @@ class ServerOptions(NamedTuple):
         """Return the name of the cluster for people."""
         from nacos_core.client.servers import parse_servers
 
-        url = parse_servers(self.server)[0].url
+        url = ", ".join(each.url for each in parse_servers(self.server))  # the first one may be down
         return f"{self.context.name} ({url})" if self.context else url
 
     def prepare(self, ca_option: str = "--ca-file") -> tuple[tuple[ServerAddress, ...], Tls | None, Login | None]:
@@ -186,6 +192,32 @@ def _check_empty_scope(out: Printer, server: ServerOptions, options: Mapping[str
         usual = server.choose_namespace(None)
         if usual != DEFAULT_NAMESPACE:
             out.note(f"--namespace is empty, which means {DEFAULT_NAMESPACE}, and not {usual}")
+
+
+def _check_namespace_exists(out: Printer, client: BlockingClient, options: Mapping[str, Any]) -> None:
+    if out.command in _CREATING and not options.get("dry_run"):
+        is_direct = all(options.get("terms", {}).get(name) is None for name in _DEFERRING)
+        confirm_namespace(out, client, options["yes"], is_warned=is_direct and out.command in _WARNED)
+
+
+@contextmanager
+def _explaining_absence(client: BlockingClient, options: Mapping[str, Any], *, is_inside: bool) -> Iterator[None]:
+    """Add to ``NotFound`` that the namespace does not exist, and where the configuration does."""
+    try:
+        yield
+    except nacos_core.NotFound as error:
+        if is_inside and "group" in options and options.get("data_id"):
+            hints = explain_absence(client, options["data_id"], options["group"])
+        else:
+            hints = [client._places.explain_missing_namespace()] if is_inside else []
+        if added := [each for each in hints if each not in str(error)]:
+            raise nacos_core.NotFound("; ".join((str(error).rstrip("."), *added)), error.code) from None
+        raise
+
+
+def explain_absence(client: BlockingClient, data_id: str, group: str) -> list[str]:
+    """Return the hints for a configuration that may be missing."""
+    return list(filter(None, (client._places.explain_miss(data_id, group), client._places.explain_missing_namespace())))
 
 
 def find_default_server() -> tuple[str, Context | None]:
@@ -293,7 +325,9 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
                 if name not in _READING:
                     inside = f", namespace {client.namespace}" if is_inside else ""
                     out.hint(f"target: {server.describe()}{inside}")
-                return handler(out, client, **options, **passed)
+                _check_namespace_exists(out, client, options)
+                with _explaining_absence(client, options, is_inside=is_inside):
+                    return handler(out, client, **options, **passed)
 
         vars(run).update(epilog=EPILOG, has_one_namespace=has_one_namespace)
         return server_options(timeout_seconds, **more)(run)

@@ -11,6 +11,7 @@ from typing import Final
 import click
 
 from nacos_core.common.suggestions import guess_of
+from nacos_core.tools.shared.guesses import hint_at_surplus
 
 _NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
 _LATER_OPTIONS: Final = ("--context", "--stop-signal")
@@ -112,7 +113,8 @@ class Words:
         takes_any_count = any(each.nargs == -1 for each in self._arguments)
         surplus = arguments[len(self._arguments) :]
         if surplus and not takes_any_count:
-            self._context.fail(f"too many arguments: {len(surplus) if self._has_secrets else ' '.join(surplus)}")
+            shown = len(surplus) if self._has_secrets else " ".join(surplus)
+            self._context.fail(f"too many arguments: {shown}{hint_at_surplus(self._context.command_path)}")
 
 
 def _split(word: str) -> tuple[str, str | None]:

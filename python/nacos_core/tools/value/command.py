@@ -50,6 +50,7 @@ main: Final = Group(
 @argument("text", required=False, help="text of a plain value; - reads stdin")
 @flag("--secret", help="the value is a secret: read it from stdin, or ask for it")
 @flag("--keep-line-break", help="keep the last line break of stdin (default: remove one)")
+@yes_option
 @_checks
 @in_steps()
 @_in_namespace
@@ -60,6 +61,7 @@ def set_value(
     text: str | None,
     secret: bool,
     keep_line_break: bool,
+    yes: bool,
     terms: Terms,
     **checks: Any,
 ) -> None:

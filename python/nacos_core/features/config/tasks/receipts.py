@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.suggestions import explain_unknown_namespace
 from nacos_core.domain.config import warnings
 from nacos_core.domain.values.references import find_reference
 from nacos_core.features.config.commands import PublishConfig
@@ -64,6 +65,6 @@ def _warn_of_namespace(context: "Context", draft: "Draft", namespace: str) -> It
     namespaces = context.state[Namespaces]
     if namespace == DEFAULT_NAMESPACE or namespaces.get(namespace) is not None:
         return
-    known = (DEFAULT_NAMESPACE, *(each.namespace for each in namespaces))
-    similar = [it for it in known if it.lower() == namespace.lower() and may_enter(context, draft.request, it)]
-    yield f"published, but there is no namespace {namespace}" + (f"; is {similar[0]} meant?" if similar else "")
+    names = {DEFAULT_NAMESPACE: "", **{each.namespace: each.name for each in namespaces}}
+    known = {id: name for id, name in names.items() if may_enter(context, draft.request, id)}
+    yield f"published, but {explain_unknown_namespace(namespace, known)}"

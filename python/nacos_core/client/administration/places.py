@@ -1,0 +1,165 @@
+"""Finds where a name exists, and who waits for it elsewhere. The wrong namespace or group is a common mistake.
+
+These searches run only after a miss, and only for commands. Servers list only what the user may read.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+
+from nacos_core.client.administration.namespaces import explain_missing
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.errors import AccessDenied, NotSupported
+from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.errors import NacosCoreError
+from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries
+
+SEARCH_PATH: Final = "/nacos/v3/console/cs/config/search"
+_DELIVERY_PATH: Final = "/nacos/v3/console/cs/config/delivery"
+_PAGE_COUNT: Final = 500
+_PAGES_COUNT_MAX: Final = 10
+_NAMED_COUNT: Final = 5
+"""Places in one message."""
+_SEARCHES_COUNT_MAX: Final = 200
+
+
+class Place(msgspec.Struct, frozen=True, rename="camel"):
+    """The namespace and the group of a configuration."""
+
+    namespace_id: str
+    group_name: str
+
+    def describe(self, asked: "Place") -> str:
+        """Name the namespace, and the group unless it is the one that was asked for."""
+        group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
+        return f"namespace {self.namespace_id}{group}"
+
+
+class Waiting(Place, frozen=True, rename="camel"):
+    """The listeners of a name at a place that lacks it."""
+
+    clients: list[str]
+    """Their addresses, with the names of their applications."""
+
+
+class _Found(Place, frozen=True, rename="camel"):
+    data_id: str
+
+
+class FoundPage(msgspec.Struct, rename="camel"):
+    """A page of the search over all namespaces."""
+
+    total_count: int
+    page_items: list[_Found]
+
+
+class Places:
+    """Searches beyond the namespace of a client."""
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote
+
+    async def explain_missing_namespace(self) -> str:
+        """Return a text if the client's namespace does not exist. The list omits those without a permission, too."""
+        missing = await explain_missing(self._remote, self._remote.namespace)
+        return "" if missing and await self.is_denied() else missing
+
+    async def is_denied(self) -> bool:
+        """Return whether the user is known to have no permission in the client's namespace."""
+        try:
+            await self._remote.send("GET", "/nacos/v3/admin/core/namespace/check", namespaceId=self._remote.namespace)
+        except NacosCoreError as error:
+            return isinstance(error, AccessDenied)
+        return False
+
+    async def find(self, data_id: str, group: str) -> list[Place]:
+        """Return the places with this data id: those in the group first. None if the server cannot search them all."""
+        places: list[Place] = []
+        with suppress(NacosCoreError):  # a hint must not replace the error that it explains
+            for number in range(1, _PAGES_COUNT_MAX + 1):
+                fields = {"namespaceId": "*", "dataId": f"{data_id}*", "pageNo": number, "pageSize": _PAGE_COUNT}
+                page = await self._remote.get(SEARCH_PATH, FoundPage, **fields)
+                places += [Place(it.namespace_id, it.group_name) for it in page.page_items if it.data_id == data_id]
+                if number * _PAGE_COUNT >= page.total_count:
+                    break
+        return sorted(places, key=lambda it: (it.namespace_id != self._remote.namespace, it.group_name != group))
+
+    async def explain_miss(self, data_id: str, group: str) -> str:
+        """Say where a missing configuration exists; an empty text if it exists here, or nowhere."""
+        asked, places = Place(self._remote.namespace, group), await self.find(data_id, group)
+        return f"it exists in {describe_places(places, asked)}" if places and asked not in places else ""
+
+    async def list_waiting(self, data_id: str, group: str) -> list[Waiting]:
+        """Return the listeners of this data id at other places that lack it."""
+        asked, waiting = Place(self._remote.namespace, group), []
+        for each in (await self._list_deliveries("*", data_id)).items:
+            place = Place(each.namespace_id, each.group_name)
+            if each.data_id == data_id and not (each.exists or each.gray_count) and place != asked:
+                key = {"namespaceId": each.namespace_id, "groupName": each.group_name, "dataId": data_id}
+                clients = (await self._remote.get(_DELIVERY_PATH, Delivery, **key)).clients
+                names = {it.client_ip + (f" ({it.app_name})" if it.app_name else "") for it in clients}
+                waiting += [Waiting(each.namespace_id, each.group_name, sorted(names))] if names else []
+        return waiting
+
+    async def explain_listeners(self) -> list[str]:
+        """Name the listeners of missing configurations that exist elsewhere.
+
+        Other listeners of missing ones are ordinary: Spring listens to every name that it could use.
+        """
+        try:
+            found = await self._list_deliveries("*", "")
+        except (AccessDenied, NotSupported):
+            return []
+        missing = [each for each in found.items if not (each.exists or each.gray_count)]
+        missing.sort(key=lambda each: each.namespace_id != self._remote.namespace)
+        served = {each.namespace_id for each in found.items if each.exists}
+        missing.sort(key=lambda each: each.namespace_id in served)  # those that get nothing are the likely mistakes
+        texts, searched = list[str](), 0
+        while searched < min(len(missing), _SEARCHES_COUNT_MAX) and len(texts) < _NAMED_COUNT:
+            texts += await self._explain_listener(missing[searched])
+            searched += 1
+        if searched < len(missing) or len(found.items) < found.total_count or found.silent_member_count:
+            texts.append("not all listeners were checked: `nacos-core config delivery DATA_ID` checks those of a name")
+        return texts
+
+    async def _explain_listener(self, listened: DeliverySummary) -> list[str]:
+        asked = Place(listened.namespace_id, listened.group_name)
+        places = await self.find(listened.data_id, listened.group_name)
+        if not places or asked in places:
+            return []
+        who = "1 client listens" if listened.client_count == 1 else f"{listened.client_count} clients listen"
+        name = f"{listened.data_id} of group {asked.group_name} in namespace {asked.namespace_id}"
+        return [f"{who} to {name}, which lacks it; it exists in {describe_places(places, asked)}"]
+
+    async def _list_deliveries(self, namespace: str, data_id: str) -> FoundDeliveries:
+        return await self._remote.get(f"{_DELIVERY_PATH}/list", FoundDeliveries, namespaceId=namespace, dataId=data_id)
+
+    async def is_used(self) -> bool:
+        """Return whether the client's namespace has configurations or services, as far as the user may see."""
+        namespace = self._remote.namespace
+        with suppress(NacosCoreError):
+            if [each async for each in self._remote.configs.search(count=1)]:
+                return True
+        with suppress(NacosCoreError):
+            path = "/nacos/v3/admin/ns/service/list"
+            return bool(
+                (await self._remote.send("GET", path, namespaceId=namespace, pageNo=1, pageSize=1))["totalCount"]
+            )
+        return False
+
+
+def describe_places(places: Sequence[Place], asked: Place) -> str:
+    """Name the first places."""
+    rest = f", and {len(places) - _NAMED_COUNT} more" if len(places) > _NAMED_COUNT else ""
+    return ", ".join(each.describe(asked) for each in places[:_NAMED_COUNT]) + rest
+
+
+class BlockingPlaces(FoundPart[Places]):
+    """The methods of ``Places`` for any thread."""
+
+    explain_missing_namespace = blocking(Places.explain_missing_namespace)
+    find = blocking(Places.find)
+    explain_miss = blocking(Places.explain_miss)
+    list_waiting = blocking(Places.list_waiting)
