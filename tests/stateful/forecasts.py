@@ -1,5 +1,7 @@
 """Compares the meetings in the receipts of a write with the fate of the open changes, in both directions."""
 
+import re
+
 from stateful.model import require
 
 _GRAY = "gray:"
@@ -10,10 +12,12 @@ class Forecast:
 
     Args:
         before: the rows of the open changes by their ids, right before the write.
+        warnings: those of the answer. They name the earlier applies that the client has ended for this one.
     """
 
-    def __init__(self, change, meetings, before):
+    def __init__(self, change, meetings, before, warnings):
         self._change, self._meetings, self._before = change, meetings, before
+        self._replaced = set(re.findall(r"^(?:aborted|withdrew) (change-\d+)$", "\n".join(warnings), re.MULTILINE))
 
     def find(self, *effects):
         """Return the ids that have one of these effects."""
@@ -26,16 +30,13 @@ class Forecast:
         """Check the requests and schedules by their rows right after the write."""
         before, named = self._before, {each.id for each in self._meetings if not each.id.startswith(_GRAY)}
         self._require(named <= before.keys(), "a meeting names an open change", named)
-        # The client first ends an earlier apply of its own, on which a schedule may have built.
-        has_replaced = self._change.action == "apply" and bool(before.keys() - after.keys())
-        for id in self.find("outdated"):
-            is_stale = before[id].is_stale or (has_replaced and after[id].is_stale)
+        for id in self.find("outdated") - self._replaced:  # it may have built on a replaced apply
+            is_stale = before[id].is_stale or (self._replaced and after[id].is_stale)
             self._require(is_stale, "`outdated` was true before", id)
         if self._change.is_rolling:
             return  # its meetings describe the end of its steps
-        for id in self.find("outdates"):
-            is_replaced = id not in after and self._change.action == "apply"  # the client withdraws an earlier apply
-            self._require(is_replaced or after[id].is_stale, "`outdates` comes true", id)
+        for id in self.find("outdates") - self._replaced:
+            self._require(after[id].is_stale, "`outdates` comes true", id)
         for id in self.find("revives"):
             self._require(before[id].is_stale and id in after and not after[id].is_stale, "`revives` comes true", id)
         if before.keys() - after.keys():
@@ -57,7 +58,7 @@ class Forecast:
     def check_rollouts(self, rollouts, *, is_only_cause):
         """Check the rollouts that ran before the write, after their next step."""
         for rollout in rollouts:
-            if rollout.id in self.find("aborts"):
+            if rollout.id in self.find("aborts") | self._replaced:
                 self._require(rollout.state == "aborted", "`aborts` comes true", rollout)
             elif rollout.id in self.find("finishes"):
                 self._require(rollout.state == "done", "`finishes` comes true", rollout)

@@ -171,18 +171,15 @@ class Model:
 
     def find_start(self, release):
         """Return the change that began a gray release. One that returns after a stop is as old as its content."""
-        start, formal = None, []
+        start, formal, config = None, [], release.twin("config")
         for change in reversed(self.done):
-            versions = (items.get(release.twin("config")) for items in (change.before, change.after))
-            formal += (content_of(each) for each in versions if each)
-            if release not in change.after:
-                continue
-            if start is not None:
+            formal += (content_of(items[config]) for items in (change.before, change.after) if items.get(config))
+            if start is not None and release in change.before:  # this change has ended an earlier one
                 content = content_of(start.after[release])
                 if content_of(change.before[release]) != content or content in formal:
                     break
                 start = None
-            elif release not in change.before:
+            elif start is None and release not in change.before:
                 start = change
         return start
 

@@ -94,7 +94,7 @@ class World:
             self._judge_result(change, result)
             if receipts or result.meetings:  # the answer to a request has its meetings, but no receipt
                 meetings = [each for receipt in receipts for each in receipt.meetings] or result.meetings
-                forecast = self._check_forecast(change, meetings, items)
+                forecast = self._check_forecast(change, meetings, result.warnings, items)
         self._await_effects(change, forecast)
         self._list_open()  # a colleague's write is the past of the write that it interrupts
         return result is not None
@@ -107,10 +107,10 @@ class World:
             self._rows, self._rows_version = {each.change_id: each for each in rows}, version
         return self._rows
 
-    def _check_forecast(self, change, meetings, items_before):
+    def _check_forecast(self, change, meetings, warnings, items_before):
         self.counts.update(f"forecast: {each.effect}" for each in meetings)
         self.counts["forecasts"] += 1
-        forecast = Forecast(change, meetings, self._rows)
+        forecast = Forecast(change, meetings, self._rows, warnings)
         if not forecast.find("aborts"):  # a schedule builds on a rollout until that has noticed the write
             forecast.check_requests(self._list_open())
         forecast.check_releases(items_before, self.model.items, self.model.find_scope(change))
