@@ -10,8 +10,9 @@ import pytest
 from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
-from console.test_configs import published
+from console.test_configs import publish, published
 from console.test_key_table import button, review
+from console.test_replace import preview
 from features.config.wire.test_console_configs import md5
 from nacos_core import Steps, connect
 from support.wire import phrases
@@ -103,6 +104,34 @@ def test_editor_announces_the_refusal_during_a_rollout(
     id = client.config.set(NAME, "pool: 30\n", group="G", steps=SLOWLY).id
     page = edit(open_view, namespace, "7")
     expect(page.get_by_role("dialog")).to_contain_text(f"The node would refuse this change: {id} rolls out {NAME}")
+
+
+@pytest.mark.parametrize("way", ["promotion", "copy", "replacement"])
+def test_bulk_dialogs_announce_their_refusal_during_a_rollout(
+    node: NodeProcess, client: BlockingClient, namespace: str, open_view: OpenView, way: str
+) -> None:
+    id = client.config.set(NAME, "pool: 30\n", group="G", steps=SLOWLY).id
+    source = phrases.unique("source")
+    client.namespaces.create(source)
+    publish(node, source, NAME, CONTENT + "more: 1\n")
+    page = open_view(
+        f"replace?namespace={namespace}" if way == "replacement" else f"compare?namespace={source}&with={namespace}"
+    )
+    if way == "replacement":
+        preview(page, "level", "grade")
+        button(page, "Publish changes").click()
+    elif way == "copy":
+        page.get_by_label("Select all loaded rows").check()
+        button(page, f"Copy to {namespace}").click()
+    else:
+        page.get_by_role("link", name=NAME).click()
+        button(page, "Select the missing keys").click()
+        button(page, f"Copy 1 key to {namespace}").click()
+    dialog = page.get_by_role("dialog").last
+    expect(dialog).to_contain_text(f"The node would refuse this change: {id} rolls out {NAME}")
+    expect(dialog).not_to_contain_text("aborts the rollout")
+    dialog.get_by_role("button").last.click()
+    expect(dialog.locator(".toast.error")).to_contain_text(f"{id} rolls out {NAME}")
 
 
 def test_forecast_of_keys_follows_the_chosen_time(client: BlockingClient, namespace: str, open_view: OpenView) -> None:

@@ -16,7 +16,10 @@ export interface Forecast {
 /** Returns the forecast or the dry run of a write with these choices. */
 export type Foresee = (how: Publishing) => Promise<Forecast>;
 
-/** `keepBase`: the write has a condition, so the node refuses it if it would revert an open change. */
+/**
+ * `keepBase`: the node refuses the write if it would revert an open change. That holds for each write with a condition,
+ * and for each content that the console applies or rolls out.
+ */
 export function foreseeApply(changes: Json<typeof FORECAST>, { terms, plan }: Publishing, keepBase = false): Promise<Forecast> {
   return api.postJson(FORECAST, changes, { ...terms, inSteps: Boolean(plan), ...(keepBase && { keepBase }) });
 }
@@ -26,5 +29,5 @@ export function foreseeContent(key: ConfigKey, version: ConfigVersion, changed: 
   const { content, encryptedDataKey } = version;
   const { type = version.type, ...attributes } = changed;
   attributes.values = String(isTemplate(version));
-  return foreseeApply({ publish: [{ ...keyOf(key), content, encryptedDataKey, type, attributes, revision: "" }] }, how, !how.plan);
+  return foreseeApply({ publish: [{ ...keyOf(key), content, encryptedDataKey, type, attributes, revision: "" }] }, how, true);
 }

@@ -254,7 +254,7 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
           message={t("copyMessage", { here })}
           hasSteps
           isDangerous={flattened.length > 0}
-          foresee={async (how) => foreseeApply({ publish: await loadCopies() }, how)}
+          foresee={async (how) => foreseeApply({ publish: await loadCopies() }, how, true)}
           onPublish={copy}
           onClose={() => setIsAsking(false)}
         >

@@ -122,7 +122,7 @@ function CopyDialog({ of, preview, onCopied, onClose }: KeysProps & { preview: P
       message={t("copyMessage", { here: of.source })}
       hasSteps
       isWide
-      foresee={(how) => foreseeApply({ publish }, how)}
+      foresee={(how) => foreseeApply({ publish }, how, true)}
       onPublish={copy}
       onClose={onClose}
     >

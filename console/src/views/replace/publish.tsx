@@ -54,7 +54,7 @@ export function PublishBatch({ changes, onClose, onApplied }: PublishProps) {
       action={t("publish")}
       hasSteps
       isRisky={errors.length > 0}
-      foresee={(how) => foreseeApply({ publish }, how)}
+      foresee={(how) => foreseeApply({ publish }, how, true)}
       onPublish={apply}
       onClose={onClose}
     >
