@@ -148,7 +148,7 @@ def test_value_neither_adds_nor_replaces_a_reference():
     ("key", "value", "warning"),
     [
         ("db.pol", "1", "db.pol is a new key, and resembles db.pool"),
-        ("db.maxSize", "1", "resembles db.max-size"),
+        ("db.maxSize", "1", "is written as db.max-size"),
         ("bd.pool", "1", None),
         ("spring.db.pool", "1", "resembles db.pool"),
         ("db.opol", "1", "resembles db.pool"),
@@ -162,7 +162,7 @@ def test_value_neither_adds_nor_replaces_a_reference():
 def test_warnings(key, value, warning):
     text = "db:\n  pool: 5\n  max-size: 1\n  shard1: 1\n---\nspring.profiles: x\ndb.shard1: 3"
     warnings = edit("yaml", text, (key, value)).warnings
-    assert [warning in each for each in warnings] == ([True] if warning else [])
+    assert [warning in each.text for each in warnings] == ([True] if warning else [])
 
 
 def test_keys_show_no_more_than_the_masked_content():
@@ -173,11 +173,11 @@ def test_keys_show_no_more_than_the_masked_content():
         ("password", "******", "text", True),
         ("url", "redis://u:******@h", "text", True),
         ("n", "5", "number", False),
-        ("l", "[******]", "list", True),
+        ("l", '["******"]', "list", True),
         ("******", "1", "number", False),
         ("r", "${{ n }}", "text", False),
-        ("pin", "&p ******", "text", True),
-        ("copy", "*p", "text", False),
+        ("pin", "******", "text", True),
+        ("copy", "******", "text", True),
     ]
     assert content.find("x-named-text1") is None
     assert "x-named-text1" not in str(content.explain_missing("x-named-text2"))

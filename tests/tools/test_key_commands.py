@@ -37,10 +37,10 @@ def test_script_never_gets_a_mask_for_a_value(server):
     assert run("get a.yaml db.pol")[:2] == run("remove a.yaml db.pol")[:2] == (1, "")
 
 
-def test_reference_and_alias_are_printed_with_a_note(server):
+def test_reference_is_printed_with_a_note_and_an_alias_as_its_value(server):
     type_in("value set host db1")
     type_in("config set a.yaml --values 'a: ${{ host }}\nb: &x 1\nc: *x'")
-    assert ("filled in" in run("get a.yaml a").err, "--reveal" in run("get a.yaml c").err) == (True, True)
+    assert ("filled in" in run("get a.yaml a").err, run("get a.yaml c")) == (True, (0, "1", ""))
 
 
 @pytest.mark.parametrize("value", ["-1", "", "007", "no", "a: b", "#x", "中文", "a\nb\n", "- a", "\x1b[2J"])

@@ -6,15 +6,17 @@ from typing import Final, NamedTuple
 
 from nacos_core.formats.tree import Tolerance
 
-_CONTINUATION: Final = r"\\(?:\r\n|\r|\n|\Z)[^\S\r\n]*+"
+_BLANK: Final = r"[ \t\f\r\n]"
+"""For Java, any other blank of Unicode is a part of a name or a value."""
+_CONTINUATION: Final = r"\\(?:\r\n|\r|\n|\Z)[ \t\f]*+"
 _ESCAPED: Final = r"\\[^\r\n]"
 _LINE: Final = (
-    r"(?:\Z|(?P<comments>[#!][^\r\n]*+(?>\s++[#!][^\r\n]*+)*+)"
+    rf"(?:\Z|(?P<comments>[#!][^\r\n]*+(?>{_BLANK}++[#!][^\r\n]*+)*+)"
     rf"|(?P<name>(?>[^\\=: \t\f\r\n]++|{_ESCAPED}|{_CONTINUATION})*+)"
     rf"(?>[ \t\f]|{_CONTINUATION})*+(?P<separator>[=:]?)[ \t\f]*+"
     rf"(?P<value>(?>[^\\\r\n]++|{_ESCAPED}|{_CONTINUATION})*+))"
 )
-_next_line = re.compile(rf"\s*+{_LINE}")
+_next_line = re.compile(rf"{_BLANK}*+{_LINE}")
 _next_lenient_line = re.compile(rf"[\s\ufeff]*+{_LINE}")
 """Files that were joined have byte order marks before their lines."""
 _continuation = re.compile(rf"({_ESCAPED})|{_CONTINUATION}")

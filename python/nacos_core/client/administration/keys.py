@@ -2,7 +2,8 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final, TypeAlias, Unpack
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, Unpack
 
 import msgspec
 from msgspec.structs import replace
@@ -11,21 +12,33 @@ from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode, name_override
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NoSuchRoute, NotFound
+from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.errors import SettingsError
-from nacos_core.results.keys import ConfigKey, KeyEdit, KeyHistory, KeyList, KeysChanged, Spelling
+from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.results.keys import (
+    ConfigKey,
+    ItemEdit,
+    KeyEdit,
+    KeyHistory,
+    KeyList,
+    KeysChanged,
+    KeysRequest,
+    Spelling,
+)
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.config import Configurations
     from nacos_core.client.administration.local_keys import LocalKeys
 
 KeyValue: TypeAlias = str | int | float | bool | Sequence[object]
+Item: TypeAlias = KeyValue | Mapping[str, object] | None
 
 _PATH: Final = "/nacos/v3/admin/cs/config/key"
+_INVALID: Final = 20002
+"""The result code for a body that the server cannot read, and for other refused parameters."""
 _NO_HISTORY: Final = (
     "this server has no history of keys: it is Nacos, or an older version. "
     "`nacos-core config history` lists the versions of the whole content"
@@ -49,11 +62,15 @@ class Keys:
     async def get(self, data_id: str, key: str, *, group: str = DEFAULT_GROUP, reveal: bool = False) -> ConfigKey:
         """Return a key with its value. If that has a mask, ``is_hidden`` is set, and the client logs a warning.
 
+        ``value`` is a text, and ``typed`` has the type that applications read. ``set`` takes both.
+
         Raises:
             NotFound: the configuration or the key does not exist.
         """
         _check_name(key)
         (found,) = await self._read(data_id, group, key, reveal=reveal)
+        if found.key != key:
+            warn(f"{key} is written as {found.key}, which is the same key for Spring")
         if found.is_hidden:
             warn(f"the value of {key} is masked: {option('--reveal', 'reveal=True')} gives it with its secret")
         return found
@@ -72,7 +89,8 @@ class Keys:
         *,
         remove: Sequence[str] = (),
         group: str = DEFAULT_GROUP,
-        spelling: Spelling = "kept",
+        spelling: Spelling | Mapping[str, Spelling] = "kept",
+        exact: bool = False,
         dry_run: bool = False,
         **terms: Unpack[Terms],
     ) -> Change[KeysChanged]:
@@ -82,12 +100,19 @@ class Keys:
             value: a number, a boolean and a list keep their type. A ``str`` is read as ``spelling`` says.
             remove: keys that the same change removes.
             spelling: with ``kept``, a ``str`` becomes a text, unless it fits the number or boolean that it replaces.
+                A mapping gives single keys their own spellings.
+            exact: add a key such as ``maxSize`` beside ``max-size``. Otherwise the existing key is changed.
         """
         if isinstance(key, Mapping) and value is not None:
             raise SettingsError("give either a key with its value, or a mapping of keys to values")
         given = key.items() if isinstance(key, Mapping) else [(key, value)]
-        edits = [_to_edit(name, each, spelling) for name, each in given]
-        return await self._change(data_id, group, [*edits, *_to_removals(remove)], dry_run, terms)
+        edits = []
+        for name, each in given:
+            own = spelling if isinstance(spelling, str) else spelling.get(name, "kept")
+            is_kept = (each is None or each == {}) and await self._has_vacancy(data_id, group, name, each)
+            edits.append(KeyEdit(name, json.dumps(each), "json") if is_kept else _to_edit(name, each, own))
+        wanted = KeysRequest([*edits, *_to_removals(remove)], exact=exact)
+        return await self._change(data_id, group, wanted, dry_run, terms)
 
     async def remove(
         self,
@@ -99,31 +124,96 @@ class Keys:
         **terms: Unpack[Terms],
     ) -> Change[KeysChanged]:
         """Remove one key, or several as one change. Each must exist."""
-        return await self._change(data_id, group, _to_removals(key), dry_run, terms)
+        return await self._change(data_id, group, KeysRequest(_to_removals(key)), dry_run, terms)
+
+    async def add_item(
+        self,
+        data_id: str,
+        key: str,
+        *items: Item,
+        index: int | None = None,
+        group: str = DEFAULT_GROUP,
+        spelling: Spelling = "kept",
+        dry_run: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Change[KeysChanged]:
+        """Add items to the end of a list, unless it has them. The other items and their comments stay.
+
+        Args:
+            index: put them before the item with this index, counted from 0, even if the list has them.
+        """
+        indexes = [None if index is None else index + number for number in range(len(items))]
+        edits = [_to_item_edit(key, "add", each, at, spelling) for each, at in zip(items, indexes, strict=True)]
+        return await self._change(data_id, group, KeysRequest(items=edits), dry_run, terms)
+
+    async def remove_item(
+        self,
+        data_id: str,
+        key: str,
+        *items: Item,
+        index: int | None = None,
+        group: str = DEFAULT_GROUP,
+        spelling: Spelling = "kept",
+        dry_run: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Change[KeysChanged]:
+        """Remove these items from a list, or the one with this ``index``, counted from 0. Each must exist."""
+        _check_name(key)
+        if bool(items) == (index is not None):
+            raise SettingsError(f"give either the items to remove, or {option('--index', '`index`')}")
+        edits = [_to_item_edit(key, "remove", each, None, spelling) for each in items]
+        wanted = KeysRequest(items=edits or [ItemEdit(key, "remove", index=index)])
+        return await self._change(data_id, group, wanted, dry_run, terms)
+
+    async def _has_vacancy(self, data_id: str, group: str, key: str, value: object) -> bool:
+        """Return whether a key is null or an empty section already. Elsewhere, None is usually a mistake."""
+        _check_name(key)
+        with suppress(NotFound):
+            (found,) = await self._read(data_id, group, key, reveal=False)
+            return found.type == ("null" if value is None else "section")
+        return False
 
     async def _read(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> Sequence[ConfigKey]:
         query = self._name(data_id, group, key, reveal=reveal)
         try:
-            return decode(await self._remote.admin.request("GET", f"{_PATH}/list", query), KeyList).keys
+            data = await self._remote.admin.request("GET", f"{_PATH}/list", query)
         except NoSuchRoute:
-            return await self._open_locally(data_id, group).read(key, reveals=reveal)
+            return _add_typed(await self._open_locally(data_id, group).read(key, reveals=reveal))
+        found = decode(data, KeyList).keys
+        if _is_from_0_6(data) and any(each.type == "list" or each.obstacle for each in found):
+            with suppress(ServerRefused, ConfigRefused):  # it gives lists and aliases as they are written
+                found = await self._open_locally(data_id, group).read(key, reveals=reveal)
+        return _add_typed(found)
 
     @submittable
     async def _change(
-        self, data_id: str, group: str, edits: Sequence[KeyEdit], dry_run: bool, terms: Terms
+        self, data_id: str, group: str, wanted: KeysRequest, dry_run: bool, terms: Terms
     ) -> Change[KeysChanged]:
         remote = self._remote.on(name_override(terms), has_steps=True)
         query = remote.name_config(data_id, group) | encode(changeMessage=remote.reason or None, dryRun=dry_run or None)
-        body = msgspec.json.encode({"edits": edits, "plan": remote.steps or None})
+        newer = {name: each for name, each in (("items", wanted.items), ("exact", wanted.exact)) if each}
+        body = msgspec.json.encode({"edits": wanted.edits, "plan": remote.steps or None, **newer})
         try:
             done = decode(await remote.admin.send_json(_PATH, query, body), KeysChanged)
         except NoSuchRoute:
-            return await self._open_locally(data_id, group).change(edits, terms, is_dry_run=dry_run)
+            return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
+        except ServerRefused as error:
+            is_newer = newer or any(each.spelling in ("boolean", "number") for each in wanted.edits)
+            if not (is_newer and error.code == _INVALID and await self._is_0_6(data_id, group)):
+                raise
+            return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
         warn(*map(respell, done.warnings))
         if done.state in ("unchanged", "checked"):
             return Change("", done.state, done, meetings=tuple(done.meetings))
         change = remote.conclude(done, done.change_id)
         return change if done.state == "done" else replace(change, state="running", details=None)
+
+    async def _is_0_6(self, data_id: str, group: str) -> bool:
+        """Return whether the server has the routes, but refuses items and the newer spellings."""
+        with suppress(ServerRefused):
+            query = self._name(data_id, group, None, reveal=False)
+            return _is_from_0_6(await self._remote.admin.request("GET", f"{_PATH}/list", query))
+        return False
 
     def _name(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> dict[str, str]:
         return self._remote.name_config(data_id, group) | encode(key=key, secrets="reveal" if reveal else "hide")
@@ -132,6 +222,24 @@ class Keys:
         from nacos_core.client.administration.local_keys import LocalKeys  # the readers take long to import
 
         return LocalKeys(self._remote, self._configs, data_id, group)
+
+
+def _is_from_0_6(listed: Any) -> bool:
+    return any("typed" not in each for each in listed["keys"])
+
+
+def _add_typed(keys: Sequence[ConfigKey]) -> Sequence[ConfigKey]:
+    """Add the typed values that an older server omits, or that JSON cannot carry."""
+    from nacos_core.formats.keys.outline import Single  # most programs do without keys
+    from nacos_core.formats.keys.typed import to_typed
+
+    for each in keys:
+        if each.typed is None and each.type != "list":
+            each.typed = to_typed(Single(each.type, each.value))
+        elif each.typed is None:
+            with suppress(ValueError):  # 0.6.0 shows viewers a list as it is written
+                each.typed = json.loads(each.value)
+    return keys
 
 
 def _check_name(key: object) -> None:
@@ -155,10 +263,22 @@ def _to_edit(key: str, value: object, spelling: Spelling) -> KeyEdit:
         raise SettingsError(f"the value of {key} is None: to remove the key, use remove")
     if isinstance(value, Mapping):
         raise SettingsError(f"the value of {key} is a mapping: set each of its keys, as {key}.NAME")
+    return KeyEdit(key, *_spell(key, value, spelling))
+
+
+def _to_item_edit(
+    key: str, action: Literal["add", "remove"], item: object, index: int | None, spelling: Spelling
+) -> ItemEdit:
+    _check_name(key)
+    text, spelling = _spell(key, item, spelling)
+    return ItemEdit(key, action, text, index, spelling)
+
+
+def _spell(key: str, value: object, spelling: Spelling) -> tuple[str, Spelling]:
     if isinstance(value, str):
-        return KeyEdit(key, value, spelling)
+        return value, spelling
     try:
-        return KeyEdit(key, json.dumps(value, ensure_ascii=False, allow_nan=False), "json")
+        return json.dumps(value, ensure_ascii=False, allow_nan=False), "json"
     except (TypeError, ValueError):
         kinds = "a text, a finite number, a boolean, or a list of such values"
         raise SettingsError(f"the value of {key} must be {kinds}, got a {type(value).__name__}") from None
@@ -172,3 +292,5 @@ class BlockingKeys(FoundPart[Keys]):
     history = blocking(Keys.history)
     set = blocking(Keys.set)
     remove = blocking(Keys.remove)
+    add_item = blocking(Keys.add_item)
+    remove_item = blocking(Keys.remove_item)

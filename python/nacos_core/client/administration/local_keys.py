@@ -1,7 +1,6 @@
 """Reads and edits keys in place of Nacos or an older server, which know only whole contents."""
 
 import random
-from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final, cast
@@ -12,7 +11,7 @@ from msgspec.structs import replace
 
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.effects import list_earlier
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.one_config import find_hidden_lines, read_existing
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Terms
@@ -29,7 +28,7 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.masking.hiding import hidden_difference
 from nacos_core.results.config import StoredConfig
-from nacos_core.results.keys import ConfigKey, KeyEdit, KeysChanged
+from nacos_core.results.keys import ConfigKey, KeysChanged, KeysRequest
 
 ATTEMPTS_COUNT_MAX: Final = 10
 _PAUSE_SECONDS: Final = 0.1
@@ -50,14 +49,14 @@ class LocalKeys:
         content = await self._parse(await self._read_stored())
         if key is None:
             return await run_sync(lambda: content.list_keys(reveals=reveals))
-        if (found := await run_sync(lambda: content.find(key, reveals=reveals))) is None:
+        if (found := await run_sync(lambda: content.look_up(key, reveals=reveals))) is None:
             hidden = f" ({option('--reveal', 'reveal=True')} also finds the keys in lines with a named secret)"
             raise NotFound(f"{content.explain_missing(key)}{hidden if content.known and not reveals else ''}")
         return [found]
 
-    async def change(self, edits: Sequence[KeyEdit], terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
+    async def change(self, wanted: KeysRequest, terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
         """Publish the edited content under the condition that it has not changed. Begin again after a conflict."""
-        check_edits(edits)
+        check_edits(wanted.edits, wanted.items)
         self._kind = await self._remote.admin.identify()
         await self._require_condition(self._kind)
         await self._refuse_reversal(terms)
@@ -66,24 +65,23 @@ class LocalKeys:
             if number:
                 await anyio.sleep(_choose_pause(anyio.current_time() - began_at))
             with suppress(CasMismatch):
-                return await self._attempt(edits, terms, is_dry_run=is_dry_run)
+                return await self._attempt(wanted, terms, is_dry_run=is_dry_run)
         attempts = f"each of {ATTEMPTS_COUNT_MAX} attempts"
         raise CasMismatch(f"other writers have changed {self._data_id} during {attempts}: repeat the change later")
 
-    async def _attempt(self, edits: Sequence[KeyEdit], terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
+    async def _attempt(self, wanted: KeysRequest, terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
         base = await self._read_stored()
         before = await self._parse(base)
-        edited = await run_sync(edit_keys, before, edits)
+        edited = await run_sync(lambda: edit_keys(before, wanted.edits, wanted.items, is_exact=wanted.exact))
         shown = await run_sync(self._describe, before, edited)
-        if not edited.changed:
-            return Change("", "unchanged", replace(shown, state="unchanged"))
-        if is_dry_run:
-            warn(*edited.warnings)
-            return Change("", "checked", shown)
+        if is_dry_run or not edited.changed:
+            warn(*map(respell, shown.warnings))
+            state: Final = "checked" if edited.changed else "unchanged"
+            return Change("", state, replace(shown, state=state))
         done = await self._publish(base, edited.content.stored.content, terms)
         if self._kind != "nacos-core":
             await self._check_stored(edited)
-        warn(*edited.warnings)
+        warn(*map(respell, shown.warnings))
         details = replace(shown, change_id=done.id, state="done") if done.state == "done" else None
         return cast("Change[KeysChanged]", replace(done, details=details))
 
@@ -152,7 +150,8 @@ class LocalKeys:
         else:
             contents, name = (before.stored.content, edited.content.stored.content), self._data_id
             difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
-        return KeysChanged("", "checked", changes, difference, edited.warnings)
+        texts = [each.text for each in edited.warnings]
+        return KeysChanged("", "checked", changes, difference, texts, coded_warnings=edited.warnings)
 
 
 def _choose_pause(spent_seconds: float) -> float:

@@ -38,6 +38,8 @@ class Start(NamedTuple):
     """Those that its request has already. None: the request has a whole content, so it cannot follow other changes."""
     is_outdated: bool = False
     """``version`` lacks ``kept_edits``, because their base has changed. They are made again."""
+    former_base: Version | None = None
+    """The version for which ``kept_edits`` were made."""
 
 
 def find_start(state: "StateMachine", key: Key, later: Later | None) -> Start:
@@ -55,7 +57,7 @@ def find_start(state: "StateMachine", key: Key, later: Later | None) -> Start:
     keyed = request.find_keyed(key)
     if keyed is not None:
         is_outdated = own.before != base
-        return Start(base if is_outdated else own.after, base, revision, keyed.edits, is_outdated)
+        return Start(base if is_outdated else own.after, base, revision, keyed.edits, is_outdated, own.before)
     if own.action != "publish" or own.before != base or not _keeps_fields(own):
         name = reviews.show_id(request.id)
         raise ConfigRefused(f"{name} changes more than the content of {key[2]}, or is outdated: open a new request")

@@ -5,13 +5,14 @@ from collections.abc import Collection, Sequence
 from typing import Any, TypeAlias
 
 from nacos_core.common.suggestions import guess_of
-from nacos_core.formats.content_types import format_of
+from nacos_core.formats.content_types import find_keyed_format, format_of
 from nacos_core.formats.keys import outline
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent, check_has_keys
-from nacos_core.formats.keys.names import list_sections, relax, split_item
+from nacos_core.formats.keys.names import list_sections, split_item
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
+from nacos_core.formats.keys.twins import Twins
 from nacos_core.results.promotion import KeyDifference, Presence
 
 Outline: TypeAlias = outline.Outline[Any]
@@ -29,14 +30,14 @@ class Pair:
 
     def __init__(self, data_id: str, source: StoredContent, target: StoredContent, known: Collection[str] = ()) -> None:
         self.format = choose_format(data_id, target.type)
-        if (other := format_of(data_id, source.type)) != self.format:
+        if (other := find_keyed_format(data_id, source.type) or format_of(data_id, source.type)) != self.format:
             raise Uncertain(f"the source is {other}, and the target is {self.format}")
         check_has_keys(data_id, source)
         check_has_keys(data_id, target)
         self._source = KeyedContent(source, self.format, known, "the source")
         self._target = KeyedContent(target, self.format, known, "the target")
         extra = (each for each in self._target.settings.values() if each.key not in self._source.settings)
-        self._twins = {(relax(each.name), each.scope): each.key for each in extra}
+        self._twins = Twins(self._target.outline, extra)
 
     def compare(self) -> list[KeyDifference]:
         """Return the keys that differ, in the order of the source."""
@@ -108,8 +109,8 @@ class Pair:
             return "its value in the target contains a comment, which would be lost"
         if new.scope not in self._target.outline.scopes:
             return f"the target has no document for {new.scope or 'all profiles'}"
-        if twin := self._twins.get((relax(new.name), new.scope)):
-            return f"the target has {twin}, which may be the same setting"
+        if twin := self._twins.find(new.name, new.scope):
+            return f"the target has {self._target.hide_key(twin.key)}, which may be the same setting"
         return self._find_obstacle_of_references(new, old)
 
     def _find_obstacle_of_references(self, new: Setting, old: Setting | None) -> str:

@@ -5,6 +5,7 @@ from typing import Any
 
 from nacos_core.formats.keys.names import list_sections, without_brackets
 from nacos_core.formats.keys.outline import Outline, Setting, Uncertain
+from nacos_core.formats.keys.twins import identify
 
 
 def check_result(
@@ -41,9 +42,10 @@ def _check_spellings(after: Outline[Any], added: Sequence[str]) -> None:
 
 def _check_profiles(after: Outline[Any], added: Sequence[str]) -> None:
     """Later documents win in Spring, so a new key for all profiles must not follow the same key of one profile."""
-    first_of_profiles = {each.name: each for each in reversed(after.settings.values()) if each.scope}
+    unify = identify if after.has_relaxed_names else str
+    first_of_profiles = {unify(each.name): each for each in reversed(after.settings.values()) if each.scope}
     for key in added:
         new = after.settings[key]
-        overridden = None if new.scope else first_of_profiles.get(new.name)
+        overridden = None if new.scope else first_of_profiles.get(unify(new.name))
         if overridden and overridden.document < new.document:
             raise Uncertain(f"{key} would override {overridden.key}, which stands in an earlier document")

@@ -6,15 +6,19 @@ from functools import cached_property
 from typing import Any, Final
 
 from nacos_core.common.suggestions import guess_of
-from nacos_core.formats.keys.names import split_item
-from nacos_core.formats.keys.outline import Setting, Uncertain
+from nacos_core.formats.keys.names import split_item, split_key
+from nacos_core.formats.keys.outline import Setting, Single, Span, Uncertain, Value
 from nacos_core.formats.keys.reading import StoredContent, read_outline
+from nacos_core.formats.keys.twins import Twins
+from nacos_core.formats.keys.typed import is_portable, to_json, to_typed
 from nacos_core.formats.masking.hiding import MASK, is_named_secret
 from nacos_core.formats.masking.secret_values import UNREAD, Secret, read_secrets
+from nacos_core.formats.references import REFERENCE
 from nacos_core.results.keys import ConfigKey, KeyChange
 
 OPENING: Final = "${{"
 HAS_REFERENCE: Final = "a plain text would replace a reference: change the named value instead"
+COMMENT_CHARACTERS_MAX: Final = 1000
 
 
 def check_has_keys(data_id: str, stored: StoredContent) -> None:
@@ -44,15 +48,29 @@ class KeyedContent:
         """The secrets in their order. The search costs more than the reading, so it waits for its first use."""
         return read_secrets(self.outline.text, self.format, self.known)
 
+    @cached_property
+    def twins(self) -> Twins:
+        """The other spellings of its keys."""
+        return Twins(self.outline)
+
     def list_keys(self, *, reveals: bool = False) -> list[ConfigKey]:
         """Return all keys in their order."""
-        return [self._describe(each, reveals=reveals) for each in self.settings.values()]
+        return [self.describe(each, reveals=reveals) for each in self.settings.values()]
 
     def find(self, key: str, *, reveals: bool = False) -> ConfigKey | None:
         """Return a key, or None. Unless it ``reveals``, a name with a secret is not found: that would confirm it."""
         setting = self.settings.get(key)
-        found = None if setting is None else self._describe(setting, reveals=reveals)
+        found = None if setting is None else self.describe(setting, reveals=reveals)
         return found if found is not None and found.key == key else None
+
+    def look_up(self, key: str, *, reveals: bool = False) -> ConfigKey | None:
+        """Do as ``find``, but also return the key that Spring reads for this name, under its own spelling."""
+        twin = None if key in self.settings else self.twins.find_same(*split_key(key))
+        return self.find(twin.key if twin else key, reveals=reveals)
+
+    def read_value(self, setting: Setting[Any]) -> Value:
+        """Return a value with its secrets, and with its references as they are written."""
+        return self.outline.read_value(setting, lambda single, span: self._restore(single, span, setting))
 
     def explain_missing(self, key: str) -> Uncertain:
         """Return the error for a key that the content does not have. It suggests no name that has a secret."""
@@ -60,6 +78,8 @@ class KeyedContent:
         list_name = split_item(key).list_name
         if list_name != key and list_name in names:
             return Uncertain(f"{key} is a part of the list {list_name}, and a list is one key")
+        if (twin := self.twins.find_same(*split_key(key))) and twin.key in names:
+            return Uncertain(f"there is no key {key}: the content spells it {twin.key}")
         if inner := [each for each in names if each.startswith(f"{key}.")]:
             return Uncertain(f"{key} is no key, but a section with keys such as {inner[0]}")
         return Uncertain(f"there is no key {key}{guess_of(key[:200], names[:1000])}")
@@ -76,8 +96,8 @@ class KeyedContent:
     def describe_change(self, earlier: "KeyedContent", key: str, *, reveals: bool = False) -> KeyChange:
         """Return a key with its values in an earlier version and in this one."""
         old, new = earlier.settings.get(key), self.settings.get(key)
-        before = None if old is None else earlier._describe(old, reveals=reveals)
-        after = None if new is None else self._describe(new, reveals=reveals)
+        before = None if old is None else earlier.describe(old, reveals=reveals)
+        after = None if new is None else self.describe(new, reveals=reveals)
         masked_names = (each.key for each in (after, before) if each is not None and each.key != key)
         return KeyChange(next(masked_names, key), before, after)
 
@@ -109,23 +129,52 @@ class KeyedContent:
     def _is_unread(self) -> bool:
         return bool(self.secrets) and self.secrets[0].kind == UNREAD
 
-    def _describe(self, setting: Setting[Any], *, reveals: bool) -> ConfigKey:
+    def describe(self, setting: Setting[Any], *, reveals: bool = False) -> ConfigKey:
+        """Return a key with its value and its comment."""
         if not reveals and self._is_unread:  # its masked text shows no name either
             raise Uncertain("the search for its secrets takes too long, so its keys are shown only with its secrets")
-        written = self.outline.spell(setting)
-        shown = written if reveals else self.show(setting)
+        value = whole = self.read_value(setting)
+        if not reveals and self.secrets:
+            masked = self.outline.read_value(setting, lambda single, span: self._mask(single, span, setting))
+            value = _mask_names(masked, self._list_stray_secrets(setting))
         key = setting.key if reveals else self.hide_key(setting.key)
         obstacle = setting.obstacle or (HAS_REFERENCE if self.has_reference(setting) else "")
-        described = ConfigKey(key, shown, setting.type, is_hidden=shown != written, obstacle=obstacle)
-        if setting.single is None:
-            return described
-        is_alias = bool(setting.obstacle) and written.startswith("*")  # its text may be masked at its anchor
-        if described.is_hidden or OPENING in written or (is_alias and not reveals):
-            # A type would tell more than a mask does, and for a reference it is that of the stand-in.
-            described.value, described.type = self.outline.strip_quotes(shown), "text"
-        else:
-            described.value = setting.single.text
-        return described
+        text, type = (value.text, value.type) if isinstance(value, Single) else (to_json(value), setting.type)
+        typed, comment = to_typed(value), self._read_comment(setting, reveals=reveals)
+        return ConfigKey(key, text, type, value != whole, obstacle, typed if is_portable(typed) else None, comment)
+
+    def _restore(self, single: Single, span: Span | None, setting: Setting[Any]) -> Single:
+        """Put references in the place of the numbers that stood for them. Their type is not known."""
+        text = single.text
+        for start, end in [span] if span else setting.spans:
+            for found in REFERENCE.finditer(self.outline.text, start, end):
+                text = text.replace(self.outline.readable[found.start() : found.end()], found[0])
+        return single if text == single.text else Single("text", text)
+
+    def _mask(self, single: Single, span: Span | None, setting: Setting[Any]) -> Single:
+        """A masked value is a text, because its type would tell more than a mask does."""
+        if not any(self._within(*each) for each in ([span] if span else setting.spans)):
+            return self._restore(single, span, setting)
+        return Single("text", self.outline.strip_quotes(self._hide(*span)) if span else MASK)
+
+    def _list_stray_secrets(self, setting: Setting[Any]) -> set[str]:
+        """Return the secrets of a list that stand in none of its single values, but perhaps in a name."""
+        if setting.single is not None:
+            return set()
+        placed = {it.start for part in setting.parts for span in part.places.values() for it in self._within(*span)}
+        stray = [it for span in setting.spans for it in self._within(*span) if it.start not in placed]
+        return {text for it in stray for text in (it.value, self.outline.text[it.start : it.end]) if text}
+
+    def _read_comment(self, setting: Setting[Any], *, reveals: bool) -> str:
+        before_count = bisect_right(self._value_ends, setting.parts[0].key_start)
+        spans = self.outline.list_comment_spans(setting, self._value_ends[before_count - 1] if before_count else 0)
+        lines = (self.outline.text[start:end] if reveals else self._hide(start, end) for start, end in spans)
+        return "\n".join(filter(None, map(_strip_signs, lines)))[:COMMENT_CHARACTERS_MAX]
+
+    @cached_property
+    def _value_ends(self) -> list[int]:
+        """A line within a value may look like a comment."""
+        return sorted(part.end for each in self.settings.values() for part in each.parts)
 
     def _within(self, start: int, end: int) -> list[Secret]:
         """Return the secrets that overlap a place."""
@@ -140,3 +189,19 @@ class KeyedContent:
             pieces += [text[at : secret.start], MASK]
             at = secret.end
         return "".join([*pieces, text[at:end]])
+
+
+def _mask_names(value: Value, secrets: set[str]) -> Value:
+    if isinstance(value, Single) or not secrets:
+        return value
+    if isinstance(value, list):
+        return [_mask_names(each, secrets) for each in value]
+    return {
+        MASK if any(it in name for it in secrets) else name: _mask_names(each, secrets) for name, each in value.items()
+    }
+
+
+def _strip_signs(comment: str) -> str:
+    if comment.startswith("/*"):
+        return comment[2:].partition("*/")[0].strip()
+    return comment.strip(comment[0]).strip() if comment[0] == "#" else comment.lstrip("!/").strip()

@@ -11,10 +11,13 @@ from nacos_core.formats.difference import unified
 from nacos_core.formats.keys import messages
 from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import edit_keys
+from nacos_core.formats.keys.given import read_json
+from nacos_core.formats.keys.lists import merge_lists
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.keys.reversal import revert_keys
+from nacos_core.formats.keys.typed import to_json
 from nacos_core.formats.masking.hiding import hide_pair
 from nacos_core.formats.masking.secret_values import Secret
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
@@ -71,7 +74,7 @@ def _list_keys(asked: messages.ListKeys) -> messages.Listed:
     has_revealed = asked.reveals and bool(content.secrets)
     if not asked.key:
         return messages.Listed(content.format, content.list_keys(reveals=asked.reveals), "", has_revealed)
-    found = content.find(asked.key, reveals=asked.reveals)
+    found = content.look_up(asked.key, reveals=asked.reveals)
     if found is None:
         return messages.Listed(content.format, [], str(content.explain_missing(asked.key)), has_revealed=False)
     return messages.Listed(content.format, [found], "", has_revealed)
@@ -116,21 +119,38 @@ class _Tracer:
 
 
 def _edit(asked: messages.EditKeys) -> EditedKeys:
-    old = _repeat(_read(asked, asked.version), asked.earlier)
+    base, earlier = _read(asked, asked.version), list(asked.earlier)
+    if earlier and asked.earlier_base is not None:
+        earlier = [_follow_list(each, _read(asked, asked.earlier_base), base) for each in earlier]
+    old = _repeat(base, earlier)
     unexpected = [key for key, seen in asked.expected.items() if not _is_as_seen(old, key, seen)]
     try:
-        new, changed, warnings = edit_keys(old, asked.edits)
+        new, changed, warnings, edits = edit_keys(old, asked.edits, asked.items, is_exact=asked.is_exact)
     except Uncertain:
         if unexpected:
             return EditedKeys("", unexpected=unexpected)
         raise
+    answer = EditedKeys(new.stored.content, warnings=warnings, edits=[*earlier, *edits])
     if not changed:  # whatever was expected: this may be the repetition of a write whose answer was lost
-        return EditedKeys(old.stored.content)
+        return answer
     if unexpected:
         return EditedKeys("", unexpected=unexpected)
     _keep(asked, new)
-    difference = _show_difference(asked.data_id, old, new)
-    return EditedKeys(new.stored.content, [new.describe_change(old, each) for each in changed], difference, warnings)
+    answer.changes = [new.describe_change(old, each) for each in changed]
+    answer.difference = _show_difference(asked.data_id, old, new)
+    return answer
+
+
+def _follow_list(edit: KeyEdit, before: KeyedContent, present: KeyedContent) -> KeyEdit:
+    """A request stores a whole list, also for one item. Made again, it must keep the items of other writers."""
+    base, latest = (it.read_value(it.settings[edit.key]) if edit.key in it.settings else [] for it in (before, present))
+    if edit.value is None or not edit.value.lstrip().startswith("[") or not before.differs(present, edit.key):
+        return edit
+    if not (isinstance(base, list) and isinstance(latest, list) and (base or edit.spelling == "json")):
+        return edit
+    own = present.outline.adapt(read_json(edit.key, edit.value))
+    assert isinstance(own, list), "it begins with a bracket"
+    return KeyEdit(edit.key, to_json(merge_lists(base, own, latest)), "json")
 
 
 def _show_difference(data_id: str, old: KeyedContent, new: KeyedContent) -> str:
@@ -155,7 +175,7 @@ def _is_as_seen(content: KeyedContent, key: str, seen: ConfigKey | None) -> bool
 def _repeat(content: KeyedContent, edits: Sequence[KeyEdit]) -> KeyedContent:
     """Make the edits of a request. It may remove a key that it had added itself, which the content lacks."""
     needed = [each for each in edits if each.value is not None or each.key in content.settings]
-    return edit_keys(content, needed).content if needed else content
+    return edit_keys(content, needed, is_exact=True).content if needed else content
 
 
 def _repeat_on_base(asked: messages.RepeatEdits) -> EditedKeys:
@@ -164,6 +184,8 @@ def _repeat_on_base(asked: messages.RepeatEdits) -> EditedKeys:
     keys = {*(each.key for each in asked.edits), *after.list_changed(before), *result.list_changed(base)}
     if any(base.differs(before, each) or result.differs(after, each) for each in keys):
         raise Uncertain("one of its own keys has changed")
+    if any(_has_twin(result, each) and not _has_twin(after, each) for each in keys):
+        raise Uncertain("one of its own keys was added in another spelling")
     return EditedKeys(result.stored.content)
 
 
@@ -172,6 +194,11 @@ def _revert(asked: messages.RevertKeys) -> messages.Reverted:
     if again := [key for key in after.list_changed(before) if present.differs(after, key)]:
         return messages.Reverted("", [present.describe_change(after, key).key for key in again])
     return messages.Reverted(revert_keys(asked.data_id, before, after, present).stored.content)
+
+
+def _has_twin(content: KeyedContent, key: str) -> bool:
+    setting = content.settings.get(key)
+    return setting is not None and content.twins.find(setting.name, setting.scope) is not None
 
 
 def _compare(asked: messages.CompareKeys) -> messages.Differing:

@@ -4,7 +4,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
+from nacos_core.results.keys import ConfigKey, ItemEdit, KeyChange, KeyEdit, KeyWarning
 
 LENGTH_BYTES: Final = 4
 
@@ -74,6 +74,10 @@ class EditKeys(Question):
     """Edits of the same request that come first. The answer does not describe them."""
     edits: list[KeyEdit]
     expected: dict[str, ConfigKey | None]
+    items: list[ItemEdit] = []
+    is_exact: bool = False
+    earlier_base: Stored | None = None
+    """The version for which ``earlier`` was made."""
 
 
 class EditedKeys(msgspec.Struct):
@@ -82,9 +86,11 @@ class EditedKeys(msgspec.Struct):
     content: str
     changes: list[KeyChange] = []
     difference: str = ""
-    warnings: list[str] = []
+    warnings: list[KeyWarning] = []
     unexpected: list[str] = []
     """Keys that are not as the caller saw them. If there are any, nothing was edited."""
+    edits: list[KeyEdit] = []
+    """The earlier and the new edits, as a request stores them."""
 
 
 class RepeatEdits(Question):

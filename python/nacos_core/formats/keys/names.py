@@ -1,11 +1,14 @@
 """The dotted names of keys, as Spring reads them."""
 
 import re
+from itertools import islice
 from typing import Final, NamedTuple
 
 _SECTIONS_COUNT_MAX: Final = 32
 _CONDITIONS: Final = ("spring.profiles", "spring.config.activate.onprofile", "spring.config.activate.oncloudplatform")
 _level = re.compile(r"(?>[^.\[]++|\[[^\]]*+]?)++")
+_logger = re.compile(r"(logging\.level)(?:\.([^\[\]]++)|\[([^\[\]]++)])", re.IGNORECASE)
+_step = re.compile(r"\[([0-9]{1,9})]|\[[^\]]*+]?|[^.\[]++")
 _index = re.compile(r"\[\d*]")
 
 
@@ -23,6 +26,18 @@ def split_item(name: str) -> ItemName:
     return ItemName(name[: found.start()], name[found.start() :]) if found else ItemName(name, "")
 
 
+def split_key(key: str) -> tuple[str, str]:
+    """Return the name and the profiles of a key."""
+    name, at, scope = key.rpartition("@")
+    return (name, scope) if at and name and not name.endswith(".") else (key, "")  # `@type` is a usual name in JSON
+
+
+def split_logger(name: str) -> tuple[str, str]:
+    """Return ``logging.level`` and the logger whose level a name sets. Any other name has no logger."""
+    found = _logger.fullmatch(name)
+    return (found[1], found[2] or found[3]) if found else (name, "")
+
+
 def is_item(name: str) -> bool:
     """Return whether a name begins with an index."""
     return _index.match(name) is not None
@@ -37,6 +52,14 @@ def join(section: str, name: str) -> str:
 def split_outside_brackets(name: str) -> list[str]:
     """Return ``a`` and ``b[c.d]`` for ``a.b[c.d]``."""
     return _level.findall(name)
+
+
+def split_levels(item: str) -> list[int | str]:
+    """Return ``0``, ``a`` and ``[b.c]`` for ``[0].a[b.c]``. Only the first levels are split, which bounds the work."""
+    found = list(islice(_step.finditer(item), _SECTIONS_COUNT_MAX))
+    levels: list[int | str] = [int(each[1]) if each[1] else each[0] for each in found]
+    rest = item[found[-1].end() :].lstrip(".") if found else ""
+    return [*levels, rest] if rest else levels
 
 
 def without_brackets(name: str) -> str:

@@ -2,17 +2,18 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Generic, NamedTuple, Self, TypeAlias, TypeVar
+from typing import ClassVar, Final, Generic, NamedTuple, Self, TypeAlias, TypeVar
 
 from nacos_core.errors import ConfigRefused
-from nacos_core.formats.keys.names import is_condition, split_item
+from nacos_core.formats.keys.names import is_condition, split_item, split_levels
 from nacos_core.results.keys import KeyType
 
 LINE_END: Final = re.compile(r"\r\n|\r|\n")
 REPEATED: Final = "it is set more than once"
 _REST_OF_LINE: Final = re.compile(r"[^\r\n]*+")
+_BEFORE_COMMENT: Final = re.compile(r"[ \t,]*+")
 _SCOPE_CHARACTERS_MAX: Final = 256
 
 
@@ -29,8 +30,11 @@ class Single(NamedTuple):
     """A type of YAML that ``type`` does not tell, such as ``binary``."""
 
 
-Value: TypeAlias = "Single | list[Value] | dict[str, Value]"
-"""A mapping stands only within a list."""
+Value: TypeAlias = Single | list["Value"] | dict[str, "Value"]
+"""A mapping stands only within a list, or is empty."""
+Span: TypeAlias = tuple[int, int]
+Reveal: TypeAlias = Callable[[Single, Span | None], Single]
+"""Returns a single value as people get it. The span is the place that spells it alone, if there is one."""
 
 
 @dataclass(eq=False)
@@ -51,6 +55,8 @@ class Part:
     """It is an empty section, which may get keys."""
     comments: Sequence[str] = ()
     """The comments within the value."""
+    places: Mapping[str, Span] = field(default_factory=dict)
+    """The places of ``values``, as far as they are known. Without one, a secret masks all items of a list."""
 
     @property
     def has_items(self) -> bool:
@@ -126,8 +132,32 @@ class Edit(NamedTuple):
     text: str
 
 
+class ItemEditor(ABC):
+    """Edits single items of one list. The other items and their comments stay."""
+
+    @abstractmethod
+    def replace(self, index: int, value: Single) -> Edit:
+        """Return the edit that gives an item, which is a single value, another one."""
+
+    @abstractmethod
+    def insert(self, added: Mapping[int, Sequence[Value]]) -> Iterable[Edit]:
+        """Return the edits that add items before those with these indexes."""
+
+    @abstractmethod
+    def remove(self, indexes: Collection[int]) -> Iterable[Edit]:
+        """Return the edits that remove items, with the comments in their lines."""
+
+
 class Outline(ABC, Generic[P]):
     """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse."""
+
+    has_types: ClassVar[bool] = True
+    """False if all single values are texts."""
+    has_relaxed_names: ClassVar[bool] = False
+    """Spring reads this format, and so takes ``max-size`` and ``maxSize`` for one key."""
+    comment_signs: ClassVar[tuple[str, ...]] = ("#",)
+    empty_list: ClassVar[Value] = []
+    """The value of a list whose last item was removed."""
 
     def __init__(self, text: str, replace_references: Callable[[str], str]) -> None:
         self.text, self._replace_references = text, replace_references
@@ -165,6 +195,66 @@ class Outline(ABC, Generic[P]):
     def strip_quotes(self, written: str) -> str:
         """Return a single value without the quotes of its format."""
         return written
+
+    def spell_boolean(self, is_on: bool, given: str, old: str) -> str:
+        """Return the text of a switch that a person has typed as ``given``, in the place of ``old``."""
+        return "true" if is_on else "false"
+
+    def has_same_radix(self, given: str, old: str) -> bool:
+        """Return whether a text is a number like the old one, which is not decimal. It is then written as it is."""
+        return False
+
+    def adapt(self, value: Value) -> Value:
+        """Return a value as this format would read it back."""
+        if isinstance(value, list):
+            return [self.adapt(each) for each in value]
+        if isinstance(value, dict):
+            return {name: self.adapt(each) for name, each in value.items()}
+        return value if self.has_types or value.type == "null" else Single("text", value.text)
+
+    def open_list(self, setting: Setting[P]) -> ItemEditor | None:
+        """Return an editor for the items of a list that has some. With None, the list is written as a whole."""
+        return None
+
+    def read_value(self, setting: Setting[P], reveal: Reveal) -> Value:
+        """Return the value of a setting, with each single value as ``reveal`` returns it."""
+        places = {name: place for part in setting.parts for name, place in part.places.items()}
+        if setting.single is not None:
+            return _nest([([], reveal(setting.single, places.get("", setting.spans[0])))])
+        return _nest([(split_levels(name), reveal(each, places.get(name))) for name, each in setting.values.items()])
+
+    def list_comments(self, setting: Setting[P]) -> set[str]:
+        """Return the comments within a value, and the one in its last line."""
+        span = self._find_trailer(setting.parts[-1].end)
+        return setting.comments | ({self.text[span[0] : span[1]]} if span else set())
+
+    def list_comment_spans(self, setting: Setting[P], earliest: int) -> list[Span]:
+        """Return the comments directly above a key and in its line, with their signs. All begin after ``earliest``."""
+        part, spans = setting.parts[0], list[Span]()
+        at = part.key_start
+        while at and self.text[at - 1] in " \t":
+            at -= 1
+        if at and self.text[at - 1] not in "\r\n":  # the line belongs to another key
+            return []
+        while at > earliest:
+            end = at - (2 if self.text.endswith("\r\n", 0, at) else 1)
+            at = max(self.text.rfind(each, max(earliest - 1, 0), end) for each in "\r\n") + 1
+            line = self.text[at:end].lstrip(" \t") if at >= earliest else ""
+            if not line.startswith(self.comment_signs) or line.rstrip()[1:] == "---":  # that separates documents
+                break
+            spans.append((end - len(line), end))
+        trailer = self._find_trailer(self._find_head_end(part))
+        return [*reversed(spans), *([trailer] if trailer else [])]
+
+    def _find_head_end(self, part: P) -> int:
+        """Return the position behind which the line of a key may have a comment."""
+        return part.end
+
+    def _find_trailer(self, at: int) -> Span | None:
+        found = _BEFORE_COMMENT.match(self.text, at)
+        assert found, "the pattern matches every text"
+        has_comment = self.text.startswith(self.comment_signs, found.end())
+        return (found.end(), self.find_line_end(found.end())) if has_comment else None
 
     def _read_draft(self, text: str, scope: str) -> tuple[Self, Setting[P]]:
         source = type(self)(text, self._replace_references)
@@ -230,3 +320,17 @@ class Outline(ABC, Generic[P]):
         if len(scope) > _SCOPE_CHARACTERS_MAX:
             raise Uncertain("one of its documents names too many profiles")
         return scope
+
+
+def _nest(singles: list[tuple[list[int | str], Single]]) -> Value:
+    """Return the value that has these single values at these ways. Items follow their indexes, without gaps."""
+    groups: dict[int | str, list[tuple[list[int | str], Single]]] = {}
+    for way, single in singles:
+        if way:
+            groups.setdefault(way[0], []).append((way[1:], single))
+    if not groups:
+        single = singles[-1][1]
+        return [] if single.type == "list" else {} if single.type == "section" else single
+    if all(isinstance(each, int) for each in groups):
+        return [_nest(groups[each]) for each in sorted(groups)]
+    return {str(name): _nest(group) for name, group in groups.items()}

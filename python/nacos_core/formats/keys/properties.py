@@ -1,18 +1,38 @@
 """The keys of a properties file."""
 
+import re
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import groupby, pairwise
 from typing import Self
 
 from nacos_core.formats.keys.names import join, list_sections, split_item
-from nacos_core.formats.keys.outline import LINE_END, REPEATED, Edit, Outline, Part, Setting, Single, Uncertain, Value
+from nacos_core.formats.keys.outline import (
+    LINE_END,
+    REPEATED,
+    Edit,
+    ItemEditor,
+    Outline,
+    Part,
+    Setting,
+    Single,
+    Uncertain,
+    Value,
+)
 from nacos_core.formats.keys.spelling import spell_property
 from nacos_core.formats.properties import Entry, read_entries
+
+_written_index = re.compile(r"\[([0-9]{1,9})]")
 
 
 class PropertiesOutline(Outline[Part]):
     """Lines of a list that follow each other are one part."""
+
+    has_types = False
+    has_relaxed_names = True
+    comment_signs = ("#", "!")
+    empty_list = Single("text", "")  # Spring binds it to a list without items
 
     def _read(self) -> Iterator[Sequence[Part]]:
         self._entries: list[Entry] = []
@@ -27,6 +47,7 @@ class PropertiesOutline(Outline[Part]):
         first = lines[0]
         start = first.value_start if len(lines) == 1 else first.start
         part = Part(first.name, values, first.start, start, lines[-1].end)
+        part.places = {split_item(each.name).item: (each.value_start, each.end) for each in lines}
         part.obstacle = REPEATED if len(values) < len(items) else ""
         gaps = (self.text[one.end : other.start] for one, other in pairwise(lines))
         part.comments = [line.strip() for gap in gaps for line in LINE_END.split(gap) if line.strip()]
@@ -49,18 +70,35 @@ class PropertiesOutline(Outline[Part]):
                 yield from (self.remove_lines(each.key_start, each.end) for each in others)
 
     def draft(self, name: str, scope: str, value: Value) -> tuple[Self, Setting[Part]]:
+        """See ``Outline``."""
+        return self._read_draft(self.spell_lines(name, value), scope)
+
+    def open_list(self, setting: Setting[Part]) -> ItemEditor | None:
+        """Return None unless each line has an index."""
+        items: dict[int, list[Entry]] = {}
+        for each in self._list_entries(setting):
+            index = _written_index.search(self.text, each.start, each.name_end)
+            if index is None or not split_item(each.name).item.startswith(index[0]):
+                return None
+            items.setdefault(int(index[1]), []).append(each)
+        return _Lines(self, setting.name, [items[each] for each in sorted(items)])
+
+    def spell_lines(self, name: str, value: Value) -> str:
         """Follow the separator of the last line, and escape other alphabets unless a line has them as they are."""
         last = self._entries[-1] if self._entries else None
         separator = self.text[last.name_end : last.value_start] if last and last.separator else "="
         separator = separator if separator in (" = ", ": ") else "="
-        is_ascii = all(self.text[each.start : each.end].isascii() for each in self._entries)
-        lines = [
-            spell_property(own, is_name=True, is_ascii=is_ascii)
+        return "\n".join(
+            spell_property(own, is_name=True, is_ascii=self.is_ascii)
             + separator
-            + spell_property(text, is_name=False, is_ascii=is_ascii)
+            + spell_property(text, is_name=False, is_ascii=self.is_ascii)
             for own, text in _flatten(name, value)
-        ]
-        return self._read_draft("\n".join(lines), scope)
+        )
+
+    @cached_property
+    def is_ascii(self) -> bool:
+        """Whether no key or value has another alphabet as it is."""
+        return all(self.text[each.start : each.end].isascii() for each in self._entries)
 
     def remove(self, setting: Setting[Part]) -> Iterator[Edit]:
         """Remove the lines of a setting. Comments between its items stay."""
@@ -98,6 +136,44 @@ class PropertiesOutline(Outline[Part]):
     def _has_separator(self, part: Part) -> bool:
         """Return False for a line that is only a name, to which a value would be glued."""
         return self.text[part.start - 1] in "=: \t"
+
+
+class _Lines(ItemEditor):
+    """Items in lines such as ``hosts[0]=a``. They are numbered again, because Spring refuses a gap."""
+
+    def __init__(self, outline: PropertiesOutline, name: str, items: list[list[Entry]]) -> None:
+        self._outline, self._name, self._items = outline, name, items
+
+    def replace(self, index: int, value: Single) -> Edit:
+        line = self._items[index][0]
+        if value.type == "null" or not line.separator:
+            return Edit(line.start, line.end, self._outline.spell_lines(line.name, value))
+        spelled = spell_property(value.text, is_name=False, is_ascii=self._outline.is_ascii)
+        return Edit(line.value_start, line.end, spelled)
+
+    def insert(self, added: Mapping[int, Sequence[Value]]) -> Iterator[Edit]:
+        number = 0
+        for index in range(len(self._items) + 1):
+            for value in added.get(index, ()):
+                lines = self._outline.spell_lines(f"{self._name}[{number}]", value)
+                at = self._items[index - 1][-1].end if index else self._items[0][0].start
+                yield Edit(at, at, f"\n{lines}" if index else f"{lines}\n")
+                number += 1
+            if index < len(self._items):
+                yield from self._renumber(index, number)
+                number += 1
+
+    def remove(self, indexes: Collection[int]) -> Iterator[Edit]:
+        for index in indexes:
+            yield from (self._outline.remove_lines(each.start, each.end) for each in self._items[index])
+        for number, index in enumerate(each for each in range(len(self._items)) if each not in indexes):
+            yield from self._renumber(index, number)
+
+    def _renumber(self, index: int, number: int) -> Iterator[Edit]:
+        for line in self._items[index]:
+            found = _written_index.search(self._outline.text, line.start, line.name_end)
+            assert found, "only such lists get this editor"
+            yield Edit(*found.span(1), str(number))
 
 
 def _flatten(name: str, value: Value) -> Iterator[tuple[str, str]]:

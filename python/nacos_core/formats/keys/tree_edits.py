@@ -2,16 +2,16 @@
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from typing import Final, NamedTuple
 
-from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Part, Setting, Uncertain
+from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Part, Setting, Span, Uncertain
 from nacos_core.formats.tree import Node
 
 _DEFAULT_STEP: Final = "  "
-_rest_of_line = re.compile(r"[ \t]*+(?P<comma>,?)[ \t]*+(?:(?:#|//)[^\r\n]*+)?(?=[\r\n])")
+rest_of_line = re.compile(r"[ \t]*+(?P<comma>,?)[ \t]*+(?:(?:#|//)[^\r\n]*+)?(?=[\r\n])")
 _next_comma = re.compile(r"\s*+(?P<comma>,)[ \t]*+")
 _is_bare_key = re.compile(r"[^\W\d][\w.\[\]-]*+").fullmatch
 
@@ -112,7 +112,7 @@ class TreeEditor:
         yield from remove_parts(self._target, others)
 
     def _replace_value(self, old: TreePart, new: TreePart) -> Edit:
-        indent = _find_indent(self._target, old.key)
+        indent = find_indent(self._target, old.key.start)
         if _is_beside_key(self._target, old) and _is_beside_key(self._source, new):
             return Edit(old.start, old.end, self._move(new, new.start, indent))
         return Edit(old.key.end, old.end, self._move(new, new.key.end, indent))
@@ -121,7 +121,7 @@ class TreeEditor:
         """Replace a part of a list together with its key, because the source spells that list with other keys."""
         if old.section_name == new.name:
             raise Uncertain(f"{new.key}: its items stand among other keys")
-        indent, entries = _find_indent(self._target, old.key), []
+        indent, entries = find_indent(self._target, old.key.start), []
         for part in new.parts:
             name = part.name.removeprefix(old.section_name).removeprefix(".")
             is_bare = _is_bare_key(name) and not old.section.is_flow
@@ -151,21 +151,21 @@ class TreeEditor:
     def _add_lines(self, place: _Place, parts: list[TreePart]) -> Iterator[Edit]:
         section, step = place.section, self._find_step()
         if section.children:
-            indent = _find_indent(self._target, section.children[0])
+            indent = find_indent(self._target, section.children[0].start)
         else:
-            indent = _find_indent(self._target, section) + step
+            indent = find_indent(self._target, section.start) + step
         at = self._target.find_line_end(section.end)
         yield Edit(at, at, self._write(parts, place.depth, _Layout(indent, step, is_flow=False)))
 
     def _add_in_brackets(self, place: _Place, parts: list[TreePart]) -> Iterator[Edit]:
         siblings = place.section.children
         at = siblings[-1].end if siblings else place.section.start + 1
-        rest = _rest_of_line.match(self._target.text, at) if siblings else None
+        rest = rest_of_line.match(self._target.text, at) if siblings else None
         if rest is None:  # the closing bracket is in the same line
             text = self._write(parts, place.depth, _Layout(None, "", is_flow=True))
             yield Edit(at, at, f", {text}" if siblings else text)
             return
-        layout = _Layout(_find_indent(self._target, siblings[-2]), self._find_step(), is_flow=True)
+        layout = _Layout(find_indent(self._target, siblings[-2].start), self._find_step(), is_flow=True)
         # The comma goes before a comment in that line, and the new keys go behind it.
         yield Edit(at, at, "" if rest["comma"] else ",")
         yield Edit(rest.end(), rest.end(), self._write(parts, place.depth, layout) + rest["comma"])
@@ -173,9 +173,9 @@ class TreeEditor:
     def _find_step(self) -> str:
         """Return the indentation of one level in the target."""
         for key, value in self._roots[0].pairs:
-            if step := _find_indent(self._target, key):
+            if step := find_indent(self._target, key.start):
                 return step
-            if value.pairs and (step := _find_indent(self._target, value.children[0])):
+            if value.pairs and (step := find_indent(self._target, value.children[0].start)):
                 return step
         return _DEFAULT_STEP
 
@@ -199,7 +199,7 @@ class TreeEditor:
     def _move(self, part: TreePart, start: int, indent: str) -> str:
         """Return the source from ``start`` to the end of a value, for a key with another indentation."""
         first, *lines = LINE_END.split(self._source.text[start : part.end])
-        own = _find_indent(self._source, part.key) if lines else ""
+        own = find_indent(self._source, part.key.start) if lines else ""
         return "\n".join([first, *(indent + each.removeprefix(own) if each else "" for each in lines)])
 
 
@@ -216,7 +216,9 @@ def remove_parts(outline: Outline[TreePart], parts: Sequence[TreePart]) -> Itera
     emptied = {section for section, keys in removed.items() if len(keys) == len(section.pairs)}
     for section, keys in removed.items():
         if section.is_flow:
-            yield from _remove_in_brackets(outline, section, keys)
+            spans = [(key.start, value.end) for key, value in section.pairs]
+            indexes = {index for index, (key, _) in enumerate(section.pairs) if key in keys}
+            yield from remove_in_brackets(outline, spans, indexes)
             continue
         for key, value in section.pairs:
             if key in keys:  # of a section only its own line goes, so that comments above its keys stay
@@ -224,30 +226,26 @@ def remove_parts(outline: Outline[TreePart], parts: Sequence[TreePart]) -> Itera
                 yield outline.remove_lines(key.start, key.end if is_section else value.end)
 
 
-def _remove_in_brackets(outline: Outline[TreePart], section: Node, keys: set[Node]) -> Iterator[Edit]:
-    """Remove pairs with their commas. Comments on other lines stay."""
-    text, pairs = outline.text, section.pairs
-    kept = [value for key, value in pairs if key not in keys]
-    for key, value in pairs:
-        if key in keys:
-            comma = _next_comma.match(text, value.end)
-            end = comma.end() if comma else value.end
-            is_own_line = not text[outline.find_line_start(key.start) : key.start].strip() and _rest_of_line.match(
-                text, end
-            )
-            yield outline.remove_lines(key.start, end) if is_own_line else Edit(key.start, end, "")
-    last_key, last_value = pairs[-1]
-    if kept and last_key in keys and not _next_comma.match(text, last_value.end):  # JSON allows no final comma
-        comma = _next_comma.match(text, kept[-1].end)
+def remove_in_brackets(outline: Outline[TreePart], spans: Sequence[Span], indexes: Collection[int]) -> Iterator[Edit]:
+    """Remove some of the pairs or items at these places, with their commas. Comments on other lines stay."""
+    text = outline.text
+    for start, value_end in (spans[each] for each in indexes):
+        comma = _next_comma.match(text, value_end)
+        end = comma.end() if comma else value_end
+        is_own_line = not text[outline.find_line_start(start) : start].strip() and rest_of_line.match(text, end)
+        yield outline.remove_lines(start, end) if is_own_line else Edit(start, end, "")
+    kept = [end for index, (_, end) in enumerate(spans) if index not in indexes]
+    if kept and len(spans) - 1 in indexes and not _next_comma.match(text, spans[-1][1]):  # JSON allows no final comma
+        comma = _next_comma.match(text, kept[-1])
         if comma is None:
             raise Uncertain("a comment stands between a value and its comma")
-        is_before_comment = _rest_of_line.match(text, comma.end())
+        is_before_comment = rest_of_line.match(text, comma.end())
         yield Edit(comma.start("comma"), comma.end("comma" if is_before_comment else 0), "")
 
 
-def _find_indent(outline: Outline[TreePart], node: Node) -> str:
-    """Return the white space at the beginning of the line of a node."""
-    line = outline.text[outline.find_line_start(node.start) : node.start]
+def find_indent(outline: Outline[TreePart], at: int) -> str:
+    """Return the white space at the beginning of the line of a position."""
+    line = outline.text[outline.find_line_start(at) : at]
     return line[: len(line) - len(line.lstrip(" \t"))]
 
 

@@ -3,15 +3,29 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from itertools import pairwise
 from typing import Final, NamedTuple, Self
 
 from nacos_core.formats.bracket_reader import read_json
 from nacos_core.formats.keys import names
-from nacos_core.formats.keys.outline import Edit, Outline, Setting, Single, Uncertain, Value
+from nacos_core.formats.keys.outline import (
+    LINE_END,
+    Edit,
+    ItemEditor,
+    Outline,
+    Reveal,
+    Setting,
+    Single,
+    Span,
+    Uncertain,
+    Value,
+)
 from nacos_core.formats.keys.spelling import quote, spell_json, spell_yaml
 from nacos_core.formats.keys.tree_edits import Step, TreeEditor, TreePart, remove_parts
-from nacos_core.formats.tree import Node, Tolerance
+from nacos_core.formats.keys.tree_items import BlockItems, FlowItems
+from nacos_core.formats.keys.typed import FALSE_WORDS, TRUE_WORDS
+from nacos_core.formats.tree import Node, Spend, Tolerance, spend_nothing
 from nacos_core.formats.yaml_types import type_of
 from nacos_core.results.keys import KeyType
 
@@ -29,6 +43,12 @@ _TYPES: Final[dict[str, KeyType]] = {
 _JSON_TYPES: Final[dict[str, KeyType]] = {"true": "boolean", "false": "boolean", "null": "null"}
 _EMPTY: Final = {"list": Single("list", "[]"), "mapping": Single("section", "{}")}
 _comment = re.compile(r"(?:#|//|/\*)[^\r\n]*+")
+_anchor = re.compile(r"\A&\S++\s++")
+_until_comment = re.compile(r"""[ \t]*+:(?>[ \t]*+(?>[&!|>]\S*+|[\[{]))*+""")
+"""The rest of the line of a key whose value goes on in further lines."""
+_RADIXES: Final = (re.compile(r"0x[0-9a-fA-F]{1,64}"), re.compile(r"0b[01]{1,64}"), re.compile(r"0[0-7]{3,4}"))
+"""The last are file modes. Other numbers with a leading zero are rarely meant as octal."""
+_is_date = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9]{2}:[0-9]{2}[0-9.:+Z-]*+)?").fullmatch
 
 
 class _Pair(NamedTuple):
@@ -53,6 +73,8 @@ class _Section:
 class YamlOutline(Outline[TreePart]):
     """Keys are the dotted names of the nested mappings."""
 
+    has_relaxed_names = True
+
     def take(self, source: Self, chosen: Sequence[Setting[TreePart]]) -> Iterator[Edit]:
         """Replace values in their places, and add the other keys to their sections."""
         if chosen and not self._roots:  # only ``draft`` gets here, because a copy needs a document for its profiles
@@ -65,7 +87,8 @@ class YamlOutline(Outline[TreePart]):
         if old is not None and any(each.node.has_anchor for each in old.parts):
             raise Uncertain(f"{old.key}: its value has an anchor, through which other keys may share it")
         path = [name] if old is not None else self._choose_path(name, scope)
-        return self._read_draft(self._spell_draft(path, value, old.parts[0].node.style if old else ""), scope)
+        spelled = self._respell(old.parts[0].node, value) if old else self._spell_value(value, "")
+        return self._read_draft(self._spell_draft(path, spelled), scope)
 
     def remove(self, setting: Setting[TreePart]) -> Iterator[Edit]:
         """See ``Outline``."""
@@ -78,24 +101,77 @@ class YamlOutline(Outline[TreePart]):
 
     def strip_quotes(self, written: str) -> str:
         """See ``Outline``."""
+        written = _anchor.sub("", written)
         is_quoted = len(written) > 1 and written[0] == written[-1] and written[0] in "\"'"
         return written[1:-1] if is_quoted else written
 
+    def spell_boolean(self, is_on: bool, given: str, old: str) -> str:
+        """Write ``no`` or ``off`` only in the place of such a word, because YAML 1.2 reads them as texts."""
+        words = TRUE_WORDS if is_on else FALSE_WORDS
+        allowed = words[:1] if old.lower() in ("true", "false") else words
+        is_valid = given.lower() in allowed and given in (given.lower(), given.title(), given.upper())
+        return given if is_valid else words[0]
+
+    def has_same_radix(self, given: str, old: str) -> bool:
+        """See ``Outline``."""
+        return any(each.fullmatch(given) and each.fullmatch(old) for each in _RADIXES)
+
+    def open_list(self, setting: Setting[TreePart]) -> ItemEditor | None:
+        """Return None for a list that is spelled with keys such as ``hosts[0]``."""
+        part = setting.parts[0]
+        if len(setting.parts) > 1 or part.has_items or not part.node.items:
+            return None
+        return (FlowItems if part.node.is_flow else BlockItems)(self, part, self._spell_value)
+
+    def read_value(self, setting: Setting[TreePart], reveal: Reveal) -> Value:
+        """Follow the nesting of the content, in which a key of an item may have dots."""
+        part = setting.parts[0]
+        if len(setting.parts) > 1 or part.has_items or part.node.pairs:
+            return super().read_value(setting, reveal)
+        return self._read_node(part.node, reveal)
+
+    def _read_node(self, node: Node, reveal: Reveal) -> Value:
+        if node.kind == "scalar":
+            return self._read_scalar(node, self._identify(node), reveal)
+        if node.kind == "list":
+            return [self._read_node(each, reveal) for each in node.children]
+        return {
+            self._read_scalar(key, Single("text", key.text), reveal).text: self._read_node(value, reveal)
+            for key, value, _ in self._merge_pairs(node)
+        }
+
+    def _read_scalar(self, node: Node, single: Single, reveal: Reveal) -> Single:
+        return reveal(single, (node.original.start, node.original.end))  # an alias is masked at its anchor
+
+    def _find_head_end(self, part: TreePart) -> int:
+        is_one_line = not LINE_END.search(self.text, part.key_start, part.end)
+        head = None if is_one_line else _until_comment.match(self.text, part.key.end)
+        return head.end() if head else part.end
+
     def _choose_path(self, name: str, scope: str) -> list[str]:
         """Return the keys that lead to a new name: those of the deepest section that it has, and then new ones."""
-        best, rest, section = list[str](), name, None
-        for root in (each for each, own in zip(self._roots, self.scopes, strict=True) if own == scope):
-            for path, left, found in _follow(root, name):
-                if section is None or len(left) < len(rest):
-                    best, rest, section = path, left, found
+        roots = (each for each, own in zip(self._roots, self.scopes, strict=True) if own == scope)
+        ways = sorted((way for root in roots for way in _follow(root, name)), key=lambda way: len(way[1]))
+        if logger := names.split_logger(name)[1]:
+            return _choose_logger_path(name, logger, ways)
         if any(each.startswith(f"{name}.") for each in (it.name for it in self.settings.values() if it.scope == scope)):
             raise Uncertain(f"{name} is a section: set the keys in it")
+        best, rest, section = ways[0] if ways else ([], name, None)
         has_dotted_keys = section is not None and any("." in key.text for key, _ in section.pairs)
         return [*best, rest] if has_dotted_keys else [*best, *names.split_outside_brackets(rest)]
 
-    def _spell_draft(self, path: list[str], value: Value, style: str) -> str:
+    def _respell(self, old: Node, value: Value) -> str:
+        """Return a value for the place of another. PyYAML reads a date only without quotes."""
+        if isinstance(value, Single) and not old.style and _is_date(old.text) and _is_valid_date(value.text):
+            return value.text
+        return self._spell_value(value, old.style)
+
+    def _spell_value(self, value: Value, style: str) -> str:
+        return spell_yaml(value, style)
+
+    def _spell_draft(self, path: list[str], spelled: str) -> str:
         lines = [f"{'  ' * depth}{spell_yaml(Single('text', key))}:" for depth, key in enumerate(path)]
-        return "\n".join(lines) + f" {spell_yaml(value, style)}"
+        return "\n".join(lines) + f" {spelled}"
 
     def _parse(self) -> list[Node]:
         from nacos_core.formats.yaml_reader import read_yaml  # PyYAML takes long to import
@@ -131,6 +207,7 @@ class YamlOutline(Outline[TreePart]):
                 value.end,
                 obstacle="it comes from an alias" if is_shared else "",
                 is_vacant=not value.children and (value.kind == "mapping" or value.is_omitted),
+                places=dict(self._list_places(value, item)) if item or value.pairs or value.items else {},
                 comments=() if is_shared else self._list_comments(key, value),
                 path=path,
                 section_name=section.name,
@@ -154,9 +231,21 @@ class YamlOutline(Outline[TreePart]):
             for key, value, _ in self._list_pairs(node):
                 yield from self._list_values(value, names.join(name, key.text))
 
+    def _list_places(self, node: Node, name: str) -> Iterator[tuple[str, Span]]:
+        """Yield the places for ``_list_values``, which may be at an anchor."""
+        if node.kind == "scalar":
+            yield name, (node.original.start, node.original.end)
+        for index, item in enumerate(node.items):
+            yield from self._list_places(item, f"{name}[{index}]")
+        for key, value, _ in self._merge_pairs(node):
+            yield from self._list_places(value, names.join(name, key.text))
+
     def _list_pairs(self, mapping: Node) -> list[_Pair]:
+        return self._merge_pairs(mapping, self._count)
+
+    def _merge_pairs(self, mapping: Node, count: Spend = spend_nothing) -> list[_Pair]:
         """Return the own pairs of a mapping, and then those that ``<<`` adds."""
-        self._count(_NODE_CHARACTERS * len(mapping.children) // 2)
+        count(_NODE_CHARACTERS * len(mapping.children) // 2)
         pairs: dict[str, _Pair] = {}
         merged: list[Node] = []
         for key, value in mapping.pairs:
@@ -169,7 +258,7 @@ class YamlOutline(Outline[TreePart]):
             else:
                 pairs[key.text] = _Pair(key, value)
         for each in merged:
-            for key, value, _ in self._list_pairs(each):
+            for key, value, _ in self._merge_pairs(each, count):
                 pairs.setdefault(key.text, _Pair(key, value, is_merged=True))
         return list(pairs.values())
 
@@ -195,14 +284,43 @@ class YamlOutline(Outline[TreePart]):
 class JsonOutline(YamlOutline):
     """JSON is edited like YAML in brackets."""
 
+    comment_signs = ("//", "/*")
+
+    def spell_boolean(self, is_on: bool, given: str, old: str) -> str:
+        """See ``Outline``."""
+        return "true" if is_on else "false"
+
     def _parse(self) -> list[Node]:
         return [read_json(self.readable, Tolerance.SOURCE_FILES)]
 
     def _identify(self, scalar: Node) -> Single:
         return Single("text" if scalar.style else _JSON_TYPES.get(scalar.text, "number"), scalar.text)
 
-    def _spell_draft(self, path: list[str], value: Value, style: str) -> str:
-        return "".join(f"{{{quote(key)}: " for key in path) + spell_json(value) + "}" * len(path)
+    def _spell_value(self, value: Value, style: str) -> str:
+        return spell_json(value)
+
+    def _spell_draft(self, path: list[str], spelled: str) -> str:
+        return "".join(f"{{{quote(key)}: " for key in path) + spelled + "}" * len(path)
+
+
+def _choose_logger_path(name: str, logger: str, ways: list[tuple[list[str], str, Node]]) -> list[str]:
+    """Write a logger as one key with dots. Nested, a package and its parent could not both have a level."""
+    for path, rest, section in ways:
+        taken = {key.text for key, _ in section.pairs}
+        if rest in taken:  # the section of its children
+            continue
+        head = rest.removesuffix(f".{logger}")
+        if head == rest or any("." in each for each in taken) or head.partition(".")[0] in taken:
+            return [*path, rest]
+        return [*path, *head.split("."), logger]
+    return [name]
+
+
+def _is_valid_date(text: str) -> bool:
+    try:
+        return bool(_is_date(text) and datetime.fromisoformat(text))
+    except ValueError:
+        return False
 
 
 def _follow(section: Node, name: str) -> Iterator[tuple[list[str], str, Node]]:

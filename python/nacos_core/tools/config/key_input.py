@@ -10,22 +10,28 @@ from nacos_core.client.administration.files import decode_text, read_bytes
 from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
     from pathlib import Path
 
     from nacos_core.tools.shared.printer import Printer
 
 
-def read_values(out: Printer, words: Sequence[str], file: Path | None, *, keeps_line_break: bool) -> dict[str, str]:
-    """Return the values by their keys. The last key has its value in ``file``, if that is given."""
+def read_values(
+    out: Printer, words: Sequence[str], file: Path | None, find: Callable[[str], str | None], *, keeps_line_break: bool
+) -> dict[str, str]:
+    """Return the values by their keys. The last key has its value in ``file``, if that is given.
+
+    Args:
+        find: returns the present value of a key, or None.
+    """
     keys, texts = words[::2], words[1::2]
     _check_usage(keys, texts, has_file=file is not None)
     values = dict(zip(keys, texts, strict=False))
     for key, text in values.items():
         if text == "-":
-            values[key] = _require_filled(_read_stdin(out, key, keeps_line_break=keeps_line_break), "stdin")
+            values[key] = _read_stdin(out, key, keeps_line_break=keeps_line_break) or _keep_empty(find(key), "stdin")
     if file is not None:
-        values[keys[-1]] = _require_filled(_read_file(file, keeps_line_break=keeps_line_break), str(file))
+        values[keys[-1]] = _read_file(file, keeps_line_break=keeps_line_break) or _keep_empty(find(keys[-1]), str(file))
     return values
 
 
@@ -57,7 +63,8 @@ def _read_file(file: Path, *, keeps_line_break: bool) -> str:
     return text if keeps_line_break or not text.endswith("\n") else text[:-1].removesuffix("\r")
 
 
-def _require_filled(text: str, source: str) -> str:
-    if not text:  # as from a variable that a pipeline has not set
+def _keep_empty(present: str | None, source: str) -> str:
+    """Take an empty input only for a value that ``get`` would turn into one. Usually a variable was not set."""
+    if present not in ("", "\n", "\r\n", "-"):
         raise SettingsError(f"{source} is empty, so nothing was changed. For an empty text, give '' as the value")
-    return text
+    return present or ""

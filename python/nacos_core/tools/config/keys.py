@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -13,18 +14,20 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.changes.following import report_change, settle
 from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.config.key_input import read_values
+from nacos_core.tools.config.key_questions import ask_about
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
+from nacos_core.tools.shared.questions import should_ask, yes_option
 from nacos_core.tools.shared.remote import in_group, live_names
 from nacos_core.tools.shared.writing import force_option, in_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
-    from nacos_core.results.keys import ConfigKey, KeyChange, KeyEvent, KeysChanged
+    from nacos_core.results.keys import ConfigKey, KeyChange, KeyEvent, KeysChanged, Spelling
     from nacos_core.tools.shared.printer import Printer
 
 _SHOWN_CHARACTERS: Final = 200
@@ -50,7 +53,14 @@ def _complete_pair(context: click.Context, parameter: click.Parameter, typed: st
 _key_argument: Final = argument("key", shell_complete=_KEYS, help="as `config key list` prints it")
 _reading: Final = combine(flag("--reveal", help="show secrets; the audit log records this"), in_group())
 _writing: Final = combine(
-    flag("--dry-run", help="change nothing: print the difference"), force_option, in_steps(), in_group()
+    flag("--dry-run", help="change nothing: print the difference"), yes_option, force_option, in_steps(), in_group()
+)
+_spelling: Final = option(
+    "--as",
+    "spelling",
+    metavar="TYPE",
+    type=click.Choice(["text", "boolean", "number", "json"]),
+    help="text, boolean, number, or json, as for a list (default: the present type, if the value fits it)",
 )
 main: Final = Group("key", "Read and change single keys of YAML, properties and JSON. All other bytes stay.")
 
@@ -75,8 +85,6 @@ def get(out: Printer, client: BlockingClient, data_id: str, key: str, group: str
         raise nacos_core.ServerRefused("nothing was printed, because a script would take the mask for the value")
     if "${{" in found.value and found.obstacle:
         out.note(f"{key} is printed with its reference, but clients get it filled in")
-    elif found.value.startswith("*") and found.obstacle and not (found.is_hidden or reveal):
-        out.note(f"{key} is printed as its alias: --reveal prints its value")
     out.content(found, found.value)
 
 
@@ -92,13 +100,8 @@ def get(out: Printer, client: BlockingClient, data_id: str, key: str, group: str
 @option("--file", metavar="FILE", type=kinds.PATH, help="read the value of the last key from this file")
 @flag("--keep-line-break", help="keep the last line break of stdin or the file (default: remove one)")
 @option("--remove", metavar="KEY", multiple=True, shell_complete=_KEYS, help="also remove this key; may be repeated")
-@option(
-    "--as",
-    "spelling",
-    metavar="text|json",
-    type=click.Choice(["text", "json"]),
-    help="each value is a text, or is JSON, such as a list (default: a key keeps its type if the value fits it)",
-)
+@_spelling
+@flag("--exact", help="add a key such as maxSize beside max-size (default: change that key, as Spring sees only one)")
 @_writing
 def set_keys(
     out: Printer,
@@ -110,10 +113,19 @@ def set_keys(
     terms: Terms,
     **choice: Any,
 ) -> None:
-    """Set or add keys, as one change."""
-    values = read_values(out, words, file, keeps_line_break=keep_line_break)
-    choice["spelling"] = choice["spelling"] or "auto"
-    change = client.keys.set(data_id, values, **choice, **terms)
+    """Set or add keys, as one change. A terminal asks first if the application may misread a value."""
+
+    def find(key: str) -> str | None:
+        try:
+            return client.keys.get(data_id, key, group=choice["group"]).value
+        except nacos_core.NotFound:
+            return None
+
+    values = read_values(out, words, file, find, keeps_line_break=keep_line_break)
+    write, spelling = partial(client.keys.set, data_id, values, **terms), choice.pop("spelling")
+    spellings = dict.fromkeys(values, spelling or "auto")
+    spellings |= _ask(out, partial(write, spelling=spellings), choice, has_spelling=bool(spelling))
+    change = write(spelling=spellings, **choice)
     typed = {key for key, word in zip(words[::2], words[1::2], strict=False) if word != "-"}
     private = [key for key in values if key not in typed]
     _report(out, client, data_id, change, [*values, *choice["remove"]], private)
@@ -127,7 +139,43 @@ def remove(
     out: Printer, client: BlockingClient, data_id: str, keys: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Remove keys, as one change."""
-    _report(out, client, data_id, client.keys.remove(data_id, keys, **choice, **terms), keys)
+    write = partial(client.keys.remove, data_id, keys, **terms)
+    _ask(out, write, choice)
+    _report(out, client, data_id, write(**choice), keys)
+
+
+@main.command("add-item", has_secrets=True)
+@data_id_argument
+@_key_argument
+@argument("items", metavar="ITEM...", nargs=-1, required=True, help="an object is given as JSON")
+@option(
+    "--index", metavar="N", type=int, help="insert before this item, counted from 0 (default: at the end, if missing)"
+)
+@_spelling
+@_writing
+def add_item(
+    out: Printer, client: BlockingClient, data_id: str, key: str, items: Sequence[str], terms: Terms, **choice: Any
+) -> None:
+    """Add items to a list. The other items and their comments stay."""
+    write, spelling = partial(client.keys.add_item, data_id, key, *items, **terms), choice.pop("spelling") or "auto"
+    chosen = _ask(out, partial(write, spelling=spelling), choice)
+    _report(out, client, data_id, write(spelling=chosen.get(key, spelling), **choice), [key])
+
+
+@main.command("remove-item", has_secrets=True)
+@data_id_argument
+@_key_argument
+@argument("items", metavar="[ITEM]...", nargs=-1, help="an object is given as JSON")
+@option("--index", metavar="N", type=int, help="remove this item instead, counted from 0")
+@_spelling
+@_writing
+def remove_item(
+    out: Printer, client: BlockingClient, data_id: str, key: str, items: Sequence[str], terms: Terms, **choice: Any
+) -> None:
+    """Remove items from a list. The other items and their comments stay."""
+    write = partial(client.keys.remove_item, data_id, key, *items, spelling=choice.pop("spelling") or "auto", **terms)
+    _ask(out, write, choice)
+    _report(out, client, data_id, write(**choice), [key])
 
 
 @main.command("history")
@@ -148,6 +196,15 @@ def history(out: Printer, client: BlockingClient, data_id: str, key: str, group:
     else:
         out.text(f"No change of {key} was found.")
     out.text(f"This reaches back to {format_time(found.reach.since)}: {found.reach.reason}.")
+
+
+def _ask(
+    out: Printer, write: Callable[..., Change[KeysChanged]], choice: dict[str, Any], *, has_spelling: bool = False
+) -> dict[str, Spelling]:
+    """Take ``--yes`` out of the options. In a terminal, check the write, and do as ``ask_about``."""
+    if not should_ask(out, choice.pop("yes")) or choice["dry_run"]:
+        return {}
+    return ask_about(out, write(**choice | {"dry_run": True}), has_spelling=has_spelling)
 
 
 def _report(
@@ -181,7 +238,7 @@ def _withhold(out: Printer, done: KeysChanged, public: set[str], private: Sequen
     from nacos_core.formats.masking.hiding import CHANGED_MASK, MASK, NEW_MASK  # it takes long to import
 
     def mask(each: KeyChange) -> KeyChange:
-        before, after = (it and replace(it, value=MASK, is_hidden=True) for it in (each.before, each.after))
+        before, after = (it and replace(it, value=MASK, typed=MASK, is_hidden=True) for it in (each.before, each.after))
         return replace(each, before=before, after=after)
 
     written = [each.after for each in done.changes if each.key not in public and each.after]
@@ -195,8 +252,8 @@ def _withhold(out: Printer, done: KeysChanged, public: set[str], private: Sequen
 
 
 def _show(key: ConfigKey | None) -> str:
-    """Return a value for a table. A list loses its indentation there."""
+    """Return a value for a table."""
     if key is None:
         return "(missing)"
-    text = " ".join(map(str.lstrip, key.value.splitlines())) if key.type == "list" else key.value
+    text = key.value
     return f"{text[:_SHOWN_CHARACTERS]}…" if len(text) > _SHOWN_CHARACTERS else text or "(empty)"

@@ -7,6 +7,7 @@ import msgspec
 import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
@@ -24,9 +25,9 @@ from nacos_core.features.keys.starts import Later, Start, find_start
 from nacos_core.features.values.state import Values
 from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
-from nacos_core.formats.validation.schema import explain_unenforced
+from nacos_core.formats.validation.schema import DOCUMENT_TYPES, explain_unenforced
 from nacos_core.replication.commands import md5
-from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest
+from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest, KeyWarning
 from nacos_core.server.authorization import author_of, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
@@ -81,7 +82,7 @@ def _read_body(body: bytes) -> KeysRequest:
         wanted = msgspec.json.decode(body, type=KeysRequest)
     except DECODING_ERRORS as error:
         raise RequestError(400, VALIDATION, f"the body is not a change of keys in JSON: {error}") from None
-    check_edits(wanted.edits)
+    check_edits(wanted.edits, wanted.items)
     if len(wanted.expected) > EDITS_COUNT_MAX:
         raise ConfigRefused(f"'expected' has at most {EDITS_COUNT_MAX} keys, not {len(wanted.expected)}")
     if wanted.plan is not None:
@@ -109,12 +110,11 @@ class _Change:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
         warnings = [*edited.warnings, *(self._warn_of_schema(start.version) if edited.changes else ())]
-        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(warnings))
+        texts, edits = [each.text for each in warnings], _merge_edits(start, edited)
+        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(texts))
         command = self._build_command(start, start.version, edited.content)
         try:
-            forecast = await self._context.writes.foresee(
-                command, self._call.request, self._wanted.plan, self._merge_edits(start)
-            )
+            forecast = await self._context.writes.foresee(command, self._call.request, self._wanted.plan, edits)
             if self._find_start() != start:
                 return None
             if forecast.refusal and self._is_dry_run:
@@ -123,19 +123,25 @@ class _Change:
                 answer.meetings = forecast.meetings
                 answer.warnings += forecast.warnings
             if not forecast.is_unchanged:
-                await (self._check(command, answer) if self._is_dry_run else self._write(command, start, answer))
+                await (self._check(command, answer) if self._is_dry_run else self._write(command, edits, answer))
         except Submitted as submitted:
-            raise submitted.with_warnings(warnings) from None
+            raise _add_warnings(submitted.with_warnings(texts), warnings) from None
         except (CommandRefused, ConfigRefused) as error:
             if isinstance(error, CasMismatch) or self._find_start() != start:
                 return None
             raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
+        answer.coded_warnings = _code_warnings(answer.warnings, warnings, answer.meetings)
         return answer
 
-    def _warn_of_schema(self, version: Version) -> list[str]:
+    def _warn_of_schema(self, version: Version) -> list[KeyWarning]:
         """Say that a schema has not guarded the change. Its author may never see the content or that schema."""
-        why = explain_unenforced(self._context.settings.config_validation, version.fields.get("type", ""))
-        return [describe_unenforced(self._config[2], why)] if why and version.fields.get("schema", "").strip() else []
+        strictness, type = self._context.settings.config_validation, version.fields.get("type", "")
+        why, data_id = explain_unenforced(strictness, type), self._config[2]
+        if not why or not version.fields.get("schema", "").strip():
+            return []
+        arguments = {"dataId": data_id} | ({} if type in DOCUMENT_TYPES else {"type": type})
+        arguments |= {} if strictness.value == "error" else {"validation": strictness.value}
+        return [KeyWarning("schema-unenforced", describe_unenforced(data_id, why), arguments=arguments)]
 
     def _find_start(self) -> Start:
         return find_start(self._context.state, self._config, self._later)
@@ -146,7 +152,18 @@ class _Change:
         if self._is_dry_run:  # a mask would confirm the guess of a named secret, and leave no trace
             known = frozenset(each for each in known if each.encode() in version.content)
         earlier = (start.kept_edits or ()) if start.is_outdated else ()
-        question = EditKeys(data_id, known, to_stored(version), earlier, self._wanted.edits, self._wanted.expected)
+        wanted, former = self._wanted, to_stored(start.former_base) if earlier and start.former_base else None
+        question = EditKeys(
+            data_id,
+            known,
+            to_stored(version),
+            earlier,
+            wanted.edits,
+            wanted.expected,
+            wanted.items,
+            wanted.exact,
+            former,
+        )
         edited = await self._context.own(KeyReader).ask(question, EditedKeys)
         if edited.unexpected:
             why = f"this has changed since it was read: {', '.join(edited.unexpected)}"
@@ -180,12 +197,14 @@ class _Change:
         await context.writes.check([command], self._call.request)
         answer.state = "checked"
 
-    async def _write(self, command: PublishConfig | ApplyChanges, start: Start, answer: KeysChanged) -> None:
+    async def _write(
+        self, command: PublishConfig | ApplyChanges, edits: tuple[KeyEdit, ...], answer: KeysChanged
+    ) -> None:
         context, request, plan = self._context, self._call.request, self._wanted.plan
         auditor = context.auditor if request.user is not None and plan is None else None
         note = auditor.watch(request, command.edits()[0]) if auditor and isinstance(command, ApplyChanges) else None
         (result,) = await context.writes.apply_all(
-            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=self._merge_edits(start)
+            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=edits
         )
         if isinstance(result, NacosCoreError):
             raise result
@@ -197,10 +216,24 @@ class _Change:
         answer.change_id = context.state[ChangeStore].find_id(f"{'apply' if plan is None else 'rollout'}-{result}")
         answer.state = "done" if plan is None else "running"
 
-    def _merge_edits(self, start: Start) -> tuple[KeyEdit, ...]:
-        """Return the edits that a request remembers."""
-        if start.kept_edits is None:
-            return ()
-        merged = tuple({each.key: each for each in (*start.kept_edits, *self._wanted.edits)}.values())
-        check_edits(merged)
-        return merged
+
+def _merge_edits(start: Start, edited: EditedKeys) -> tuple[KeyEdit, ...]:
+    """Return the edits that a request remembers."""
+    if start.kept_edits is None:
+        return ()
+    merged = tuple({each.key: each for each in (*start.kept_edits, *edited.edits)}.values())
+    check_edits(merged)
+    return merged
+
+
+def _code_warnings(texts: list[str], own: list[KeyWarning], meetings: list[Meeting]) -> list[KeyWarning]:
+    """Return the warnings about the keys, and then those that the steps of the write have added as texts."""
+    met = {it.text: KeyWarning("meeting", it.text, arguments={"id": it.id, "effect": it.effect}) for it in meetings}
+    return [*own, *(met.get(each) or KeyWarning("other", each) for each in texts[len(own) :])]
+
+
+def _add_warnings(submitted: Submitted, own: list[KeyWarning]) -> Submitted:
+    if texts := submitted.data.get("warnings"):
+        meetings = msgspec.convert(submitted.data.get("meetings", []), list[Meeting])
+        submitted.data["codedWarnings"] = msgspec.to_builtins(_code_warnings(texts, own, meetings))
+    return submitted

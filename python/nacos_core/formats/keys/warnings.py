@@ -1,0 +1,55 @@
+"""The warnings about edits of keys. They name keys, but quote no value (docs/reference/keys.md)."""
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.outline import Setting
+from nacos_core.formats.keys.similar import find_similar
+from nacos_core.formats.keys.twins import identify
+from nacos_core.results.keys import KeyWarning
+
+_NAMED_COUNT_MAX: Final = 10
+_placeholder = re.compile(r"\$\{([^${}:]++)}")
+"""One without a default."""
+
+
+def warn_of_place(content: KeyedContent, key: str, new: Setting[Any]) -> Iterator[KeyWarning]:
+    """Yield the warnings about the other keys of a content into which a setting is written."""
+    if twin := content.twins.find(new.name, new.scope):
+        other = content.hide_key(twin.key)
+        text = f"{new.key} and {other} are two spellings of one key for Spring, which reads only one of them"
+        yield KeyWarning("two-spellings", text, key, {"other": other})
+    elif new.key not in content.settings and (similar := find_similar(new.name, content.settings.values())):
+        other = content.hide_key(similar)
+        yield KeyWarning("similar-key", f"{new.key} is a new key, and resembles {other}", key, {"other": other})
+    if not new.scope:
+        own = _identify(content, new.name)
+        profiled = (each for each in content.settings.values() if each.scope)
+        if others := _join(content, [each for each in profiled if _identify(content, each.name) == own]):
+            yield KeyWarning("overridden", f"{others} still overrides {new.key}", key, {"others": others})
+
+
+def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[KeyWarning]:
+    """Warn if a content has ``${name}`` for a key that it no longer has. Spring fails at such a placeholder."""
+    own, settings = _identify(content, removed.name), content.settings.values()
+    scopes = {each.scope for each in settings if _identify(content, each.name) == own}
+    if "" in scopes:
+        return
+
+    def is_user(setting: Setting[Any]) -> bool:
+        names = (name for each in setting.values.values() for name in _placeholder.findall(each.text))
+        return setting.scope not in scopes and any(_identify(content, each) == own for each in names)
+
+    if others := _join(content, list(filter(is_user, settings))):
+        text = f"{others} still uses ${{{removed.name}}}: the application fails unless another source has that key"
+        yield KeyWarning("still-used", text, removed.key, {"others": others}, needs_consent=True)
+
+
+def _identify(content: KeyedContent, name: str) -> str:
+    return identify(name) if content.outline.has_relaxed_names else name
+
+
+def _join(content: KeyedContent, settings: list[Setting[Any]]) -> str:
+    return ", ".join(content.hide_key(each.key) for each in settings[:_NAMED_COUNT_MAX])
