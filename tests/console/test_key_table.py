@@ -73,6 +73,8 @@ def test_lists_and_lines_are_edited_in_a_dialog(node: NodeProcess, open_view: Op
     page, namespace = open_keys(node, open_view)
     value = page.get_by_label("Value", exact=True)
     button(page, "Edit hosts").click()
+    button(page, "Edit all as JSON").click()
+    expect(value).to_have_value('["a"]')
     value.fill("a, b")
     expect(button(page, "Add to the draft")).to_be_disabled()
     value.fill('["a", "b"]')

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
 from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
@@ -109,6 +110,20 @@ def test_chosen_keys_are_copied(node: NodeProcess, open_view: OpenView) -> None:
     page.get_by_role("button", name="Copy", exact=True).click()
     expect(page.get_by_label("db.pool")).to_have_count(0)
     assert published(node, there, "a.yaml")["content"] == before + "  pool: 5\n"
+
+
+@pytest.mark.parametrize("type", ["toml", "env"])
+def test_keys_of_toml_and_env_are_copied(node: NodeProcess, open_view: OpenView, type: str) -> None:
+    here, there, name = create_namespace(node, "here"), create_namespace(node, "there"), f"a.{type}"
+    publish(node, here, name, "POOL=5\nLEVEL=1\n", type=type)
+    publish(node, there, name, "POOL=9\nLEVEL=2\n", type=type)
+    page = open_view(f"compare?namespace={here}&with={there}")
+    page.get_by_role("link", name=name).click()
+    page.get_by_label("POOL").check()
+    page.get_by_role("button", name=f"Copy 1 key to {there}").click()
+    page.get_by_role("button", name="Copy", exact=True).click()
+    expect(page.get_by_label("POOL")).to_have_count(0)
+    assert published(node, there, name)["content"] == "POOL=5\nLEVEL=2\n"
 
 
 def test_comparison_names_its_direction_and_swaps(node: NodeProcess, open_view: OpenView) -> None:

@@ -210,7 +210,7 @@ async function read(response: Response): Promise<unknown> {
     const detail = body.data?.detail ?? body.data; // imports and clones have an object
     throw new ApiError(response.status, body.code, typeof detail === "string" && detail ? detail : body.message);
   }
-  noteReceipt(body.change);
+  noteReceipt(body.change && { ...body.change, codedWarnings: body.data?.codedWarnings });
   return body.data;
 }
 

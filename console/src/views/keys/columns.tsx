@@ -2,10 +2,12 @@
 
 import { setQuery } from "../../address";
 import { IconButton } from "../../components/icon_button";
+import { Switch } from "../../components/switch";
 import type { Column } from "../../components/table";
 import { fullTime, Time } from "../../components/time";
 import { type Drafts, type Edit, findObstacle, fitsLine, type KeyList, type Row } from "./drafts";
 import { t } from "./texts";
+import { isFalseSwitch, nameType, readSwitch, spellSwitch, typeOf } from "./types";
 
 /** More does not fit into a cell. The dialog has the whole value. */
 const SHOWN_CHARACTERS_MAX = 300;
@@ -13,6 +15,8 @@ const SHOWN_CHARACTERS_MAX = 300;
 interface Editing {
   drafts: Drafts;
   mayEdit: boolean;
+  format: string;
+  hasComments: boolean;
   reach: KeyList["reach"];
   onEdit: (row: Row, edit: Edit | undefined) => void;
   /** Open the dialog for the value of a row. */
@@ -22,13 +26,22 @@ interface Editing {
 type CellProps = Editing & { row: Row };
 
 export function columnsOf(editing: Editing): Column<Row>[] {
+  const comment = { name: "comment", title: t("comment"), width: "minmax(80px, 4fr)", cell: showComment, isOptional: true };
   return [
     { name: "key", title: t("key"), width: "minmax(100px, 4fr)", cell: (row) => <Name row={row} {...editing} />, isSortable: true },
+    {
+      name: "type",
+      title: t("type"),
+      width: "84px",
+      cell: (row) => <span class="muted">{nameType(typeOf(row, editing.drafts.get(row.key)))}</span>,
+      isOptional: true,
+    },
     { name: "value", title: t("value"), width: "minmax(100px, 4fr)", cell: (row) => <Value row={row} {...editing} /> },
+    ...(editing.hasComments ? [comment] : []),
     {
       name: "changed",
       title: t("lastChange"),
-      width: "minmax(120px, 3fr)",
+      width: "minmax(80px, 3fr)",
       cell: (row) => <LastChange row={row} {...editing} />,
       isSortable: true,
       isOptional: true,
@@ -50,7 +63,42 @@ function Name({ row, drafts }: CellProps) {
   );
 }
 
-function Value({ row, drafts, mayEdit, onEdit, onOpen }: CellProps) {
+function showComment({ stored }: Row) {
+  return (
+    <span class="muted" title={stored?.comment}>
+      {stored?.comment}
+    </span>
+  );
+}
+
+function Value(props: CellProps) {
+  const { row, drafts, mayEdit, format, onEdit } = props;
+  const { key, stored } = row;
+  const draft = drafts.get(key);
+  // A disabled switch would take no focus, and would not open the comment.
+  const isOn = mayEdit && !findObstacle(row) ? readSwitch(row, draft, format) : undefined;
+  if (!stored || isOn === undefined) {
+    return (
+      <span class="key-field">
+        <Text {...props} />
+        {isFalseSwitch(row, draft, format) && (
+          <span class="tag warn" title={t("falseSwitch")}>
+            {t("text")}
+          </span>
+        )}
+      </span>
+    );
+  }
+  const turn = (wanted: boolean) => onEdit(row, { value: spellSwitch(stored, wanted, format), spelling: draft?.spelling ?? "auto" });
+  return (
+    <span class="key-field">
+      <Switch label={t("valueOf", { key })} isOn={isOn} onChange={turn} isRowFocus />
+      <code>{draft?.value ?? stored.value}</code>
+    </span>
+  );
+}
+
+function Text({ row, drafts, mayEdit, onEdit, onOpen }: CellProps) {
   const { key, stored } = row;
   const draft = drafts.get(key);
   const obstacle = mayEdit ? findObstacle(row) : "";

@@ -4,6 +4,7 @@ import { api, type Data } from "../../api/client";
 import type { ConfigKey } from "../../api/configs";
 import { useData } from "../../components/data";
 import { hasMask, MASK } from "../values/values";
+import { isEdited, isJson, isTyped, type Item, readItems, rebaseItems, showItems, type Spelling, toItemEdits, toWholeList } from "./items";
 import { t } from "./texts";
 
 export const KEY = "/nacos/v3/console/cs/config/key";
@@ -13,7 +14,6 @@ export const EDITS_COUNT_MAX = 100;
 export type KeyList = Data<`${typeof KEY}/list`>;
 export type Stored = KeyList["keys"][number];
 export type KeyEvent = Data<`${typeof KEY}/history`>["events"][number];
-export type Spelling = "auto" | "text" | "json";
 
 export interface Row {
   key: string;
@@ -26,6 +26,10 @@ export interface Edit {
   /** Null removes the key. */
   value: string | null;
   spelling: Spelling;
+  /** The edit of a list by item. `value` then only shows its result. */
+  items?: readonly Item[];
+  /** Add the key although Spring takes its name for that of another one. */
+  isExact?: boolean;
 }
 
 /** An edit, with the row as the user saw it. */
@@ -34,10 +38,10 @@ export type Drafts = ReadonlyMap<string, Draft>;
 
 /** Return the keys with masks. With `hasChanges`, also their last changes, and how far back those are known. */
 export async function loadKeys(name: ConfigKey, hasChanges: boolean, signal?: AbortSignal) {
-  const { keys, lastChanges = {}, reach } = await api.get(`${KEY}/list`, { ...name, changes: hasChanges }, signal);
+  const { format, keys, lastChanges = {}, reach } = await api.get(`${KEY}/list`, { ...name, changes: hasChanges }, signal);
   const changes = new Map(Object.entries(lastChanges)); // a key may be called `constructor`
   const rows = keys.map((stored): Row => ({ key: stored.key, stored, lastChange: changes.get(stored.key) }));
-  return { rows, reach };
+  return { format, rows, reach };
 }
 
 /** Load the keys, and then their last changes: for those, the node must read many versions. */
@@ -60,7 +64,8 @@ export function withEdit(drafts: Drafts, row: Row, edit: Edit | undefined): Draf
   return changed;
 }
 
-function changesNothing({ stored }: Row, { value, spelling }: Edit): boolean {
+function changesNothing({ stored }: Row, { value, spelling, items }: Edit): boolean {
+  if (items) return !items.some(isEdited);
   if (!stored) return value === null;
   return !stored.isHidden && spelling === "auto" && value === stored.value;
 }
@@ -84,21 +89,48 @@ export function findOutdated(drafts: Drafts, rows: readonly Row[], shown: Readon
 export function rebase(drafts: Drafts, rows: readonly Row[]): Drafts {
   const current = new Map(rows.map((row) => [row.key, row]));
   let rebased: Drafts = new Map();
-  for (const [key, draft] of drafts) rebased = withEdit(rebased, current.get(key) ?? newRow(key), draft);
+  for (const [key, draft] of drafts) {
+    const row = current.get(key) ?? newRow(key);
+    const items = draft.items && rebaseItems(draft.items, row.stored && hasItems(row.stored) ? row.stored.value : "[]");
+    rebased = withEdit(rebased, row, items ? { ...draft, items, value: showItems(items) } : draft);
+  }
   return rebased;
 }
 
-/** Return the edits as the node takes them. It refuses them if a key is no longer as the user saw it. */
+/** Return the drafts with another spelling for the value of a key, or for its new items. */
+export function respell(drafts: Drafts, key: string, spelling: Spelling): Drafts {
+  const draft = drafts.get(key);
+  if (!draft) return drafts;
+  const items = draft.items?.map((each) => (isTyped(each) && each.spelling !== "json" ? { ...each, spelling } : each));
+  return new Map(drafts).set(key, items ? { ...draft, items } : { ...draft, spelling });
+}
+
+export function withExactName(drafts: Drafts, key: string): Drafts {
+  const draft = drafts.get(key);
+  return draft ? new Map(drafts).set(key, { ...draft, isExact: true }) : drafts;
+}
+
+/**
+ * Return the edits as the node takes them. It refuses them if a key is no longer as the user saw it.
+ * Members of 0.6.0 refuse `items` and `exact`, so those are sent only if they are needed.
+ */
 export function toRequest(drafts: Drafts) {
+  const all = [...drafts].map(([key, draft]): [string, Draft] => {
+    const value = draft.items && draft.seen.stored?.type === "list" && toWholeList(draft.items);
+    return [key, value ? { value, spelling: "json", seen: draft.seen } : draft];
+  });
+  const items = all.flatMap(([key, draft]) => toItemEdits(key, draft.items ?? []));
   return {
-    edits: [...drafts].map(([key, { value, spelling }]) => ({ key, value, spelling })),
-    expected: Object.fromEntries([...drafts].map(([key, { seen }]) => [key, seen.stored])),
+    edits: all.flatMap(([key, { value, spelling, items }]) => (items ? [] : { key, value, spelling })),
+    expected: Object.fromEntries(all.map(([key, { seen }]) => [key, seen.stored])),
+    ...(items.length > 0 && { items }),
+    ...(all.some(([, draft]) => draft.isExact) && { exact: true }),
   };
 }
 
 /** Return why the edits cannot be sent. */
 export function findProblem(drafts: Drafts): string | undefined {
-  const masked = [...drafts].filter(([, { value }]) => hasMask(value ?? "")).map(([key]) => key);
+  const masked = [...drafts].filter(([, { value, items }]) => !items && hasMask(value ?? "")).map(([key]) => key);
   if (masked.length) return `${masked.join(", ")}: ${t("isMask")}`;
   return drafts.size > EDITS_COUNT_MAX ? t("tooMany", { count: EDITS_COUNT_MAX }) : undefined;
 }
@@ -115,19 +147,25 @@ export function fitsLine({ stored }: Row, edit: Edit | undefined): boolean {
   return stored.isHidden ? stored.value === MASK : !/[\r\n]/.test(stored.value);
 }
 
+/** Return whether a key comes from a node that has the items and the spellings of 0.7.0. */
+export function isCurrent(stored: Stored): boolean {
+  return stored.comment !== undefined;
+}
+
+function hasItems(stored: Stored): boolean {
+  return stored.type === "list" && isCurrent(stored) && isJson(stored.value);
+}
+
+/** Return the items with which the dialog for a list starts; undefined if the value is edited as a whole. */
+export function startItems({ stored }: Row, edit: Edit | undefined): readonly Item[] | undefined {
+  if (edit && edit.value !== null) return edit.items;
+  return stored && hasItems(stored) ? readItems(stored.value) : undefined;
+}
+
 /** Return the text with which the dialog for a value starts. It never has a mask. */
 export function startEdit({ stored }: Row): Edit {
   if (stored?.type === "list") return { value: !stored.isHidden && isJson(stored.value) ? stored.value : "", spelling: "json" };
   if (!stored || stored.isHidden || stored.type === "section") return { value: "", spelling: "auto" };
   // Browsers turn the carriage returns of a field into line feeds.
   return stored.value.includes("\r") ? { value: JSON.stringify(stored.value), spelling: "json" } : { value: stored.value, spelling: "auto" };
-}
-
-export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

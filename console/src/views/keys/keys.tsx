@@ -18,10 +18,11 @@ import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
 import { Trouble } from "../changes/trouble";
 import { columnsOf } from "./columns";
-import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
+import { type Drafts, type Edit, findOutdated, findProblem, isCurrent, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
 import { KeyHistory } from "./history";
 import { loadPreview, type Preview, publishKeys, Review } from "./review";
 import { t } from "./texts";
+import { listSpellings } from "./types";
 import { ValueDialog } from "./value";
 
 const REFUSED = 400;
@@ -47,6 +48,8 @@ function Keys({ name }: { name: ConfigKey }) {
 
   const search = queryValue("key").trim().toLowerCase();
   const stored = list.data?.rows;
+  const format = list.data?.format ?? "";
+  const hasComments = stored?.some((row) => row.stored?.comment) ?? false;
   const byKey = useMemo(() => new Map(stored?.map((row) => [row.key, row])), [stored]);
   const added = [...drafts.values()].filter(({ seen }) => !byKey.has(seen.key)).map(({ seen }) => seen);
   const isShown = ({ key }: Row) => key.toLowerCase().includes(search) && (!showsEdited || drafts.has(key));
@@ -80,6 +83,12 @@ function Keys({ name }: { name: ConfigKey }) {
     if (!drafts.size || problem) return;
     setOutdated([]);
     setPreview(await unlessOutdated(() => loadPreview(name, drafts)));
+  };
+  const revise = async (revised: Drafts) => {
+    const loaded = await unlessOutdated(() => loadPreview(name, revised));
+    if (!loaded) return;
+    setDrafts((before) => new Map([...before].map(([key, draft]) => [key, (draft === preview?.drafts.get(key) && revised.get(key)) || draft])));
+    setPreview((shown) => shown && loaded); // the user may have closed it meanwhile
   };
   const publish = async (reviewed: Drafts, how: Publishing) => {
     const result = await unlessOutdated(() => publishKeys(name, reviewed, how));
@@ -139,7 +148,7 @@ function Keys({ name }: { name: ConfigKey }) {
           </Filters>
           <Table
             label={t("title")}
-            columns={columnsOf({ drafts, mayEdit, reach: list.data?.reach ?? null, onEdit: edit, onOpen: open })}
+            columns={columnsOf({ drafts, mayEdit, format, hasComments, reach: list.data?.reach ?? null, onEdit: edit, onOpen: open })}
             rows={{ ...rows, error: list.error, reload: list.reload }}
             rowKey={(row) => row.key}
             empty={stored?.length ? <Empty title={t("noMatch")} /> : <Empty title={t("none")}>{toText}</Empty>}
@@ -150,6 +159,7 @@ function Keys({ name }: { name: ConfigKey }) {
         <ValueDialog
           {...opened}
           mayEdit={mayEdit}
+          spellings={listSpellings(format, stored?.some((row) => row.stored && isCurrent(row.stored)) ?? false)}
           isTaken={(key) => byKey.has(key) || drafts.has(key)}
           onEdit={edit}
           onClose={() => setOpened(undefined)}
@@ -162,6 +172,7 @@ function Keys({ name }: { name: ConfigKey }) {
           preview={preview}
           message={message}
           onMessage={setMessage}
+          onRevise={revise}
           onPublish={(how) => publish(preview.drafts, how)}
           onClose={() => setPreview(undefined)}
         />

@@ -1,13 +1,17 @@
-/** The last look before keys are published: the masked difference of the content, and the warnings of the node. */
+/** The last look before keys are published: the masked difference of the content, and the questions of the node. */
 
+import { useRef } from "preact/hooks";
 import { api } from "../../api/client";
 import { type ConfigKey, parametersOf, type Publishing } from "../../api/configs";
+import { ActionButton } from "../../components/buttons";
 import { WithCode } from "../../components/with_code";
 import { otherWarnings } from "../meetings/receipt";
 import { PublishDialog } from "../publish/dialog";
 import { PatchLines } from "../review/request";
-import { type Drafts, KEY, toRequest } from "./drafts";
+import { type Drafts, KEY, respell, toRequest, withExactName } from "./drafts";
 import { t } from "./texts";
+import { nameType } from "./types";
+import { describeWarning, type Warning } from "./warnings";
 
 export type Preview = Awaited<ReturnType<typeof loadPreview>>;
 
@@ -24,13 +28,21 @@ interface ReviewProps {
   preview: Preview;
   message: string;
   onMessage: (message: string) => void;
+  /** Review these drafts instead. */
+  onRevise: (drafts: Drafts) => Promise<void>;
   onPublish: (how: Publishing) => Promise<{ changeId: string } | void>;
   onClose: () => void;
 }
 
-export function Review({ name, preview, ...dialog }: ReviewProps) {
-  const { state, changes, difference, warnings, meetings = [], drafts } = preview;
+export function Review({ name, preview, onRevise, ...dialog }: ReviewProps) {
+  const { state, changes, difference, drafts } = preview;
   const isUnchanged = state === "unchanged";
+  const warnings = listWarnings(preview);
+  const result = useRef<HTMLElement>(null);
+  const revise = async (revised: Drafts) => {
+    await onRevise(revised);
+    result.current?.focus(); // the pressed button is gone
+  };
   return (
     <PublishDialog
       {...dialog}
@@ -38,26 +50,52 @@ export function Review({ name, preview, ...dialog }: ReviewProps) {
       places={[name]}
       isWide
       hasSteps
+      isRisky={!isUnchanged && warnings.some((each) => each.needsConsent)}
       isDisabled={isUnchanged}
       foresee={(how) => publishKeys(name, drafts, how, true)}
+      inputs={[drafts]}
     >
-      {otherWarnings(warnings, meetings).map((each) => (
-        <p key={each} class="notice" role="alert">
-          <span>
-            <WithCode text={each} />
-          </span>
-        </p>
+      {warnings.map((each) => (
+        <Notice key={each.text} warning={each} drafts={drafts} onRevise={revise} />
       ))}
-      {isUnchanged ? (
-        <p>{t("unchanged")}</p>
-      ) : (
-        <section class="review-change" tabIndex={0} aria-label={t("difference")}>
-          <header>
-            <code>{changes.map((each) => each.key).join(", ")}</code>
-          </header>
-          <PatchLines lines={difference.split("\n").slice(2).filter(Boolean)} />
-        </section>
-      )}
+      <section ref={result} class={isUnchanged ? undefined : "review-change"} tabIndex={0} aria-label={t("difference")}>
+        {isUnchanged ? (
+          t("unchanged")
+        ) : (
+          <>
+            <header>
+              <code>{changes.map((each) => each.key).join(", ")}</code>
+            </header>
+            <PatchLines lines={difference.split("\n").slice(2).filter(Boolean)} />
+          </>
+        )}
+      </section>
     </PublishDialog>
+  );
+}
+
+/** Return the warnings without the meetings, which the forecast shows. Members of 0.6.0 send no codes. */
+function listWarnings({ warnings, codedWarnings = [], meetings = [] }: Preview): Warning[] {
+  const plain = { code: "other", key: "", arguments: {}, needsConsent: false, instead: null } as const;
+  return otherWarnings(warnings, meetings).map((text) => codedWarnings.find((each) => each.text === text) ?? { ...plain, text });
+}
+
+function Notice({ warning, drafts, onRevise }: { warning: Warning; drafts: Drafts; onRevise: ReviewProps["onRevise"] }) {
+  const { code, key, instead, needsConsent } = warning;
+  const isOfItem = drafts.get(key)?.items && ["type-changes", "stays-text", "loses-digits"].includes(code);
+  const type = nameType(instead === "json" ? "list" : (instead ?? "")).toLowerCase();
+  return (
+    <p class={needsConsent ? "notice bad" : "notice"} role="alert">
+      <span>
+        <WithCode text={describeWarning(isOfItem ? { ...warning, key: t("itemOf", { key }) } : warning)} />
+      </span>
+      {instead && drafts.has(key) && (
+        <ActionButton
+          text={code === "line-break-kept" ? t("dropLineBreak") : t("storeAs", { type })}
+          onClick={() => onRevise(respell(drafts, key, instead))}
+        />
+      )}
+      {code === "other-spelling" && <ActionButton text={t("addExactly")} onClick={() => onRevise(withExactName(drafts, key))} />}
+    </p>
   );
 }

@@ -1,40 +1,50 @@
 /** The whole value of one key: for new keys, lists, several lines, and keys that cannot be edited. */
 
 import { useState } from "preact/hooks";
-import { confirm, Dialog } from "../../components/dialog";
+import { Dialog } from "../../components/dialog";
 import { SelectField, TextField } from "../../components/fields";
 import { ValueField } from "../values/value_field";
 import { hasMask } from "../values/values";
-import { type Edit, findObstacle, isJson, newRow, type Row, type Spelling, startEdit } from "./drafts";
+import { type Edit, findObstacle, newRow, type Row, startEdit, startItems } from "./drafts";
+import { EditDialog } from "./edit_dialog";
+import { isJson, type Spelling } from "./items";
+import { ListForm } from "./list";
 import { t } from "./texts";
-
-const SPELLINGS: readonly Spelling[] = ["auto", "text", "json"];
+import { nameType } from "./types";
 
 interface ValueProps {
   /** Without a key, the dialog adds one. */
   row: Row;
   edit: Edit | undefined;
   mayEdit: boolean;
+  /** Those that the format and the node have. */
+  spellings: readonly Spelling[];
   isTaken: (key: string) => boolean;
   onEdit: (row: Row, edit: Edit) => void;
   onClose: () => void;
 }
 
 export function ValueDialog(props: ValueProps) {
-  const { row, mayEdit, onClose } = props;
+  const { row, edit, mayEdit, onEdit, onClose } = props;
+  const { stored } = row;
+  const [items, setItems] = useState(() => startItems(row, edit));
   const obstacle = mayEdit && findObstacle(row);
-  if (mayEdit && !obstacle) return <ValueForm {...props} />;
+  if (mayEdit && !obstacle) {
+    if (!stored || !items) return <ValueForm {...props} />;
+    return <ListForm stored={stored} start={items} onEdit={(made) => onEdit(row, made)} onWhole={() => setItems(undefined)} onClose={onClose} />;
+  }
   return (
     <Dialog title={row.key} onClose={onClose}>
       {obstacle && <p class="notice">{t("obstacle", { reason: obstacle })}</p>}
-      <pre class="key-text">{row.stored?.value}</pre>
+      {stored?.comment && <p class="key-comment">{stored.comment}</p>}
+      <pre class="key-text">{stored?.value}</pre>
     </Dialog>
   );
 }
 
-function ValueForm({ row, edit, isTaken, onEdit, onClose }: ValueProps) {
+function ValueForm({ row, edit, spellings, isTaken, onEdit, onClose }: ValueProps) {
   const { stored } = row;
-  const start = edit && edit.value !== null ? edit : startEdit(row);
+  const start = edit && edit.value !== null && !edit.items ? edit : startEdit(row);
   const [typedKey, setKey] = useState("");
   const [value, setValue] = useState(start.value ?? "");
   const [spelling, setSpelling] = useState(start.spelling);
@@ -43,26 +53,19 @@ function ValueForm({ row, edit, isTaken, onEdit, onClose }: ValueProps) {
   const isInvalidJson = spelling === "json" && !isJson(value);
   const isComplete = Boolean(key) && !keyError && !isInvalidJson && !hasMask(value) && (Boolean(value) || !stored?.isHidden);
   const isChanged = Boolean(typedKey) || value !== start.value;
+  const offered = [...new Set([...spellings, start.spelling])];
 
-  const keep = () => {
-    onEdit(row.key ? row : newRow(key), { value, spelling });
-    onClose();
-  };
-  const close = async () => {
-    if (!isChanged || (await confirm({ title: t("discardValue"), action: t("discardAction"), isDangerous: true }))) onClose();
-  };
   return (
-    <Dialog
+    <EditDialog
       title={row.key || t("add")}
-      onClose={close}
-      actions={
-        <button type="button" class="primary" disabled={!isComplete} onClick={keep}>
-          {t("keep")}
-        </button>
-      }
+      comment={stored?.comment}
+      isChanged={isChanged}
+      isComplete={isComplete}
+      onKeep={() => onEdit(row.key ? row : newRow(key), { value, spelling })}
+      onClose={onClose}
     >
       {!row.key && <TextField label={t("key")} help={t("keyHelp")} error={keyError} value={typedKey} onInput={setKey} isCode isRequired />}
-      {(stored?.isHidden || stored?.type === "list") && (
+      {stored && (stored.isHidden || (stored.type === "list" && !start.value)) && (
         <>
           <pre class="key-text">{stored.value}</pre>
           <p class="muted">
@@ -76,14 +79,16 @@ function ValueForm({ row, edit, isTaken, onEdit, onClose }: ValueProps) {
           {t("isMask")}
         </p>
       )}
-      <SelectField
-        label={t("type")}
-        value={spelling}
-        options={SPELLINGS.map((each) => ({ value: each, text: t(each) }))}
-        onInput={(chosen) => setSpelling(SPELLINGS.find((each) => each === chosen) ?? "auto")}
-        help={spelling === "auto" && t("autoHelp")}
-        error={value && isInvalidJson ? t("notJson") : undefined}
-      />
-    </Dialog>
+      {offered.length > 1 && (
+        <SelectField
+          label={t("type")}
+          value={spelling}
+          options={offered.map((each) => ({ value: each, text: each === "json" ? t("jsonForLists") : nameType(each) }))}
+          onInput={(chosen) => setSpelling(offered.find((each) => each === chosen) ?? "auto")}
+          help={spelling === "auto" && offered.includes("text") && t("autoHelp")}
+          error={value && isInvalidJson ? t("notJson") : undefined}
+        />
+      )}
+    </EditDialog>
   );
 }

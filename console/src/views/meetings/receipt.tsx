@@ -1,14 +1,16 @@
 /** Shows what the node says after a write. No view needs to know of it. */
 
 import type { Meeting } from "../../api/forecasts";
-import { checked, fields, isFlag, isText, listOf, oneOf, optional } from "../../api/shapes";
+import { checked, fields, isFlag, isText, listOf, mapOf, oneOf, optional } from "../../api/shapes";
 import { toast } from "../../components/dialog";
 import { WithCode } from "../../components/with_code";
+import { describeWarning } from "../keys/warnings";
 import { EFFECTS, isHarmless, Meetings } from "./meetings";
 import { t } from "./texts";
 
 const isMeeting = fields<Meeting & { text: string }>({ id: isText, item: isText, effect: oneOf(EFFECTS), isRollout: isFlag, text: isText });
-const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)) });
+const isCoded = fields({ code: isText, text: isText, key: isText, arguments: mapOf(isText) });
+const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)), codedWarnings: optional(listOf(isCoded)) });
 
 /** Return the warnings that do not repeat a meeting. */
 export function otherWarnings(warnings: readonly string[], meetings: readonly { text: string }[]): string[] {
@@ -18,7 +20,8 @@ export function otherWarnings(warnings: readonly string[], meetings: readonly { 
 export function showReceipt(receipt: unknown): void {
   const found = checked(isReceipt, receipt);
   const meetings = found.meetings ?? [];
-  const warnings = otherWarnings(found.warnings ?? [], meetings);
+  const coded = new Map(found.codedWarnings?.map((each) => [each.text, describeWarning(each)]));
+  const warnings = otherWarnings(found.warnings ?? [], meetings).map((text) => coded.get(text) ?? text);
   const details = (
     <>
       {meetings.length > 0 && <Meetings of={meetings} />}
