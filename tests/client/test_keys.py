@@ -43,6 +43,36 @@ def test_values_keep_their_types(client):
     assert read(client) == CONTENT
 
 
+def test_typed_value_can_be_set_again(client):
+    text = f"a: yes\nb: 0755\nc: 1.10\nd:\ne: {{}}\nf:\n- 1e3\n- {{k: {10**30}}}\ng: {10**30}\nh: '7'\n"
+    client.config.publish(NAME, text)
+    found = list(client.keys.list(NAME))
+    assert repr([each.typed for each in found]) == repr([True, 493, 1.1, None, {}, [1e3, {"k": 10**30}], 10**30, "7"])
+    for values in ({each.key: each.typed for each in found}, {each.key: each.value for each in found}):
+        assert (client.keys.set(NAME, values).state, read(client)) == ("unchanged", text)
+
+
+def test_other_spelling_leads_to_the_key(client):
+    client.config.publish(NAME, "min-idle: 1\n")
+    change = client.keys.set(NAME, "minIdle", 0.00001)
+    assert (read(client), "exact=True" in change.warnings[0]) == ("min-idle: 1.0e-05\n", True)
+    assert (client.keys.get(NAME, "min_idle").key, change.details.coded_warnings[0].code) == (
+        "min-idle",
+        "other-spelling",
+    )
+
+
+def test_items_change_at_once_later_or_in_steps(client):
+    client.config.publish(NAME, "hosts:\n- a # first\n- b\n")
+    client.keys.add_item(NAME, "hosts", "c", {"k": 1})
+    client.keys.remove_item(NAME, "hosts", "b")
+    assert read(client) == "hosts:\n- a # first\n- c\n- k: 1\n"
+    later = client.keys.remove_item(NAME, "hosts", index=1, at=LATER)
+    assert later.state == "scheduled"
+    client.changes.withdraw(later)
+    assert client.keys.add_item(NAME, "hosts", "d", steps=[25, 100]).state == "running"
+
+
 def test_secret_is_masked_with_a_warning(client, caplog):
     assert [each.value for each in client.keys.list(NAME)] == ["5", "x", "******"]
     assert (client.keys.get(NAME, "password").is_hidden, "reveal=True" in caplog.text) == (True, True)

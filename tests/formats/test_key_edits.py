@@ -99,7 +99,7 @@ def test_present_value_changes_no_byte(edits):
         ("yaml", "l: [a]", [("l", "b")], "as JSON"),
         ("yaml", "l: [a]", [("l[0]", "b")], "a list is one key"),
         ("yaml", "l: [a]", [("l[0]", None)], "a list is one key"),
-        ("yaml", "l:\n- a # why\n- b", [("l", "[]", "json")], "comment"),
+        ("yaml", "l:\n- a # why\n- b", [("l", "[1]", "json")], "comment"),
         ("yaml", "a: 1", [("a", '{"b": 1}', "json")], "cannot add a section"),
         ("yaml", "a: 1", [("a", "Hunter2", "json")], "not JSON"),
         ("yaml", "a: 1", [("a", "NaN", "json")], "write numbers"),

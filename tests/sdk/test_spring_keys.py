@@ -1,4 +1,4 @@
-"""After a key is set or removed, the loaders of Spring find exactly that difference.
+"""After a key is set or removed, the loaders of Spring find exactly that difference, and its binder the new value.
 
 ``NACOS_TEST_FILES`` may name a folder with further YAML, properties and JSON, such as the files of public projects.
 """
@@ -18,7 +18,7 @@ from nacos_core.formats.keys.content import KeyedContent
 from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
-from nacos_core.results.keys import KeyEdit
+from nacos_core.results.keys import ItemEdit, KeyEdit
 from support.templates import WORDS
 from test_spring_values import LOOKS_TYPED, spring
 
@@ -129,3 +129,44 @@ def test_loaders_find_exactly_the_edit(command_of, tmp_path):
     print(f"{len(checked)} edits of {len(set(checked))} files; not checked: {refusals.most_common()}", *wrong, sep="\n")
     assert wrong[:3] == [], f"{len(wrong)} of {len(checked)}"
     assert len(checked) > 3 * refusals.total()
+
+
+LEVELS = "logging:\n  level:\n    root: info\n"
+BOUND = [
+    *(("yaml", "a: True", [KeyEdit("a", each)], "boolean", "a", ["false"]) for each in ("False", "no", "OFF", "0")),
+    ("yaml", "a: on", [KeyEdit("a", "off")], "boolean", "a", ["false"]),
+    ("json", '{"a": true}', [KeyEdit("a", "off")], "boolean", "a", ["false"]),
+    ("properties", "a=true", [KeyEdit("a", "off")], "boolean", "a", ["false"]),
+    ("yaml", "a: 0.5", [KeyEdit("a", "1e-4")], "number", "a", ["0.00010"]),
+    ("json", '{"a": 1}', [KeyEdit("a", "9" * 19)], "number", "a", ["9" * 19]),
+    ("yaml", "a: 1", [KeyEdit("b", "1234567890123456789")], "number", "b", ["1234567890123456789"]),
+    ("yaml", "a: 1.9", [KeyEdit("a", "1.10")], "text", "a", ["1.1"]),  # as the warning says
+    ("yaml", "a: 1.9", [KeyEdit("a", "1.10", "text")], "text", "a", ["1.10"]),
+    ("yaml", "db:\n  min-idle: 1", [KeyEdit("db.minIdle", "7")], "number", "db.min-idle", ["7"]),
+    ("properties", "db.minIdle=1", [KeyEdit("db.min_idle", "7")], "number", "db.min-idle", ["7"]),
+    ("yaml", 'm:\n  "[a-b]": x', [KeyEdit("m[aB]", "z")], "map", "m", ["a-b", "x", "aB", "z"]),
+    *(
+        (
+            *("yaml", LEVELS, [KeyEdit(f"logging.level.{one}", "warn"), KeyEdit(f"logging.level.{other}", "off")]),
+            *("map", "logging.level", ["root", "info", one, "warn", other, "off"]),
+        )
+        for one, other in (("com.shop", "com.shop.db"), ("com.shop.db", "com.shop"), ("com.Cart", "com.cart"))
+    ),
+    ("yaml", "l:\n- a # x\n- b", [ItemEdit("l", "add", "no"), ItemEdit("l", "remove", "b")], "list", "l", ["a", "no"]),
+    ("properties", "l[0]=a\nl[1]=b\nl[2]=c", [ItemEdit("l", "remove", "a")], "list", "l", ["b", "c"]),
+    ("properties", "l[0]=a", [ItemEdit("l", "remove", "a")], "list", "l", []),
+]
+"""A format, a content and its edits; then the type and the name of a field, and the texts that it must get."""
+
+
+def test_binder_gives_a_field_the_intended_value(command_of, tmp_path):
+    lines = []
+    for format, before, changes, type, name, _ in BOUND:
+        edits, items = ([each for each in changes if isinstance(each, kind)] for kind in (KeyEdit, ItemEdit))
+        after = edit_keys(KeyedContent(StoredContent(before, format), format), edits, items).content.stored.content
+        lines.append(f"{format},{type},{name.encode().hex()},{after.encode().hex()}\n")
+    (tmp_path / "contents").write_text("".join(lines))
+    run([*command_of(spring("boot3", "Bound")), "contents", "results"], tmp_path)
+    results = (tmp_path / "results").read_text().splitlines()
+    bound = [[bytes.fromhex(each).decode() for each in line.split(",")[:-1]] for line in results]
+    assert bound == [case[-1] for case in BOUND]

@@ -1,6 +1,7 @@
 """`config key`, and the version that `config rollback` names."""
 
 import re
+import shlex
 
 import pytest
 
@@ -66,6 +67,70 @@ def test_spelling_decides_on_the_type(server):
     run("set a.yaml db.pool 6 --as text")
     run("""set a.yaml db.name '["a", 1]' --as json""")
     assert [each["type"] for each in run("list a.yaml --json").json()] == ["text", "list", "text"]
+
+
+AWKWARD = """\
+hosts:
+  - a # first
+  - {b: 1}
+base: &n 5
+copy: *n
+block: |+
+  one
+
+none:
+empty: ''
+dash: '-'
+section: {}
+"""
+
+
+def test_get_followed_by_set_changes_no_byte(server):
+    server.config.publish("a.yaml", AWKWARD)
+    for key in (each["key"] for each in run("list a.yaml --json").json()):
+        value = run(f"get a.yaml {key}").out
+        substituted = shlex.quote(value.rstrip("\n"))
+        for done in (run(f"set a.yaml {key} -", value), run(f"set a.yaml {key} {substituted}")):
+            assert (key, done.code, "is unchanged" in done.out) == (key, 0, True)
+    assert server.config.get("a.yaml").text == AWKWARD
+
+
+@pytest.mark.parametrize(
+    ("words", "answer", "line"),
+    [
+        ("version 1.10", "text", 'version: "1.10"'),
+        ("version 1.10", "y", "version: 1.10"),
+        ("version 1.10", "", None),
+        ("version 1.10 --as text", None, 'version: "1.10"'),
+        ("pool 1O", "n", None),
+        ("pool 1O --yes", None, "pool: 1O"),
+        ("debug false", "b", "debug: false"),
+        ("debug false", "y", 'debug: "false"'),
+        ("minIdle 7", "y", "min-idle: 7"),
+        ("minIdle 7 --exact", None, "minIdle: 7"),
+        ("pool 6", None, "pool: 6"),
+    ],
+)
+def test_terminal_asks_before_a_doubtful_write(server, words, answer, line):
+    before = 'version: 1.9\npool: 5\ndebug: "False"\nmin-idle: 1\n'
+    server.config.publish("a.yaml", before)
+    done, after = type_in(f"config key set a.yaml {words}", f"{answer}\n"), server.config.get("a.yaml").text
+    assert ("[y/N" in done.err, done.code) == (answer is not None, 0 if line else 1)
+    assert line in after.splitlines() if line else after == before
+
+
+def test_script_gets_the_warning_and_no_question(server):
+    done = run("set a.yaml db.pool 1.10")
+    assert (done.code, "--as text" in done.err, "[y/N" in done.err) == (0, True, False)
+
+
+def test_items_are_added_and_removed(server):
+    server.config.publish("a.yaml", "hosts:\n  - a # first\n  - b\nurl: ${hosts}\n")
+    lines = ("add-item a.yaml hosts c d", "remove-item a.yaml hosts b", "remove-item a.yaml hosts --index 1")
+    assert [run(each).code for each in (*lines, "add-item a.yaml hosts z --index 0")] == [0, 0, 0, 0]
+    assert (run("remove-item a.yaml hosts b").code, run("remove-item a.yaml hosts").code) == (1, 2)
+    assert type_in("config key remove a.yaml hosts", "n\n").code == 1
+    assert server.config.get("a.yaml").text == "hosts:\n  - z\n  - a # first\n  - d\nurl: ${hosts}\n"
 
 
 def test_secret_comes_from_stdin_or_a_file(server, tmp_path):

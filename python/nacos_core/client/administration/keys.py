@@ -109,7 +109,7 @@ class Keys:
         edits = []
         for name, each in given:
             own = spelling if isinstance(spelling, str) else spelling.get(name, "kept")
-            is_kept = (each is None or each == {}) and await self._has_vacancy(data_id, group, name, each)
+            is_kept = await self._has_vacancy(data_id, group, name, each)
             edits.append(KeyEdit(name, json.dumps(each), "json") if is_kept else _to_edit(name, each, own))
         wanted = KeysRequest([*edits, *_to_removals(remove)], exact=exact)
         return await self._change(data_id, group, wanted, dry_run, terms)
@@ -168,6 +168,8 @@ class Keys:
     async def _has_vacancy(self, data_id: str, group: str, key: str, value: object) -> bool:
         """Return whether a key is null or an empty section already. Elsewhere, None is usually a mistake."""
         _check_name(key)
+        if value is not None and value != {}:
+            return False
         with suppress(NotFound):
             (found,) = await self._read(data_id, group, key, reveal=False)
             return found.type == ("null" if value is None else "section")

@@ -164,7 +164,7 @@ class _Editor:
         old = self._find_value(self._keys[edit.key])
         if isinstance(old, list) and isinstance(value, list):
             change = compare_lists(old, value)
-            if len(change.removed) < len(old):
+            if len(change.removed) < len(old) or not value:
                 self._change_list(edit.key, old, change)
                 return
         self._write([(edit, value)])

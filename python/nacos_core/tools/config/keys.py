@@ -123,7 +123,7 @@ def set_keys(
 
     values = read_values(out, words, file, find, keeps_line_break=keep_line_break)
     write, spelling = partial(client.keys.set, data_id, values, **terms), choice.pop("spelling")
-    spellings = dict.fromkeys(values, spelling or "auto")
+    spellings: dict[str, Spelling] = dict.fromkeys(values, spelling or "auto")
     spellings |= _ask(out, partial(write, spelling=spellings), choice, has_spelling=bool(spelling))
     change = write(spelling=spellings, **choice)
     typed = {key for key, word in zip(words[::2], words[1::2], strict=False) if word != "-"}
@@ -157,7 +157,8 @@ def add_item(
     out: Printer, client: BlockingClient, data_id: str, key: str, items: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Add items to a list. The other items and their comments stay."""
-    write, spelling = partial(client.keys.add_item, data_id, key, *items, **terms), choice.pop("spelling") or "auto"
+    write = partial(client.keys.add_item, data_id, key, *items, **terms)
+    spelling: Spelling = choice.pop("spelling") or "auto"
     chosen = _ask(out, partial(write, spelling=spelling), choice)
     _report(out, client, data_id, write(spelling=chosen.get(key, spelling), **choice), [key])
 

@@ -158,6 +158,37 @@ def test_second_key_adds_to_a_request_also_to_an_outdated_one(site: Site) -> Non
     assert site.ann.content() == render(2, 2, 2)
 
 
+def add_item(value: str) -> dict[str, Any]:
+    return {"items": [{"key": "x", "action": "add", "value": value}]}
+
+
+def test_item_follows_other_keys_and_keeps_the_items_of_others(site: Site) -> None:
+    done(site.ann.publish(render("\n- a # why")))
+    id = id_of(change(site.ann, {}, add_item("b"), **REVIEW))
+    done(change(site.bob, {"z": "2"}))
+    assert not site.is_stale(id)
+    done(change(site.bob, {}, add_item("c")))
+    assert site.is_stale(id)
+    id_of(change(site.ann, {"y": "2"}, reviewId=id, **REVIEW))
+    done(site.bob.approve(id, revision=2))
+    assert site.ann.content() == render("\n- a # why\n- c\n- b", 2, 2)
+
+
+def test_new_spelling_of_its_key_outdates_a_request(site: Site) -> None:
+    id = id_of(change(site.ann, {"minIdle": "2"}, **REVIEW))
+    done(change(site.bob, {"min-idle": "1"}))
+    assert site.is_stale(id)
+
+
+def test_each_warning_has_a_code(site: Site) -> None:
+    waiting = change(site.ann, {"x": "1.10"}, **site.at(9)).json["data"]
+    assert [(each["code"], each["instead"]) for each in waiting["codedWarnings"]] == [("loses-digits", "text")]
+    checked = change(site.bob, {"x": "no"}, dryRun="true").json["data"]
+    coded = checked["codedWarnings"]
+    assert [each["text"] for each in coded] == checked["warnings"]
+    assert [(each["code"], each["needsConsent"]) for each in coded] == [("type-changes", True), ("meeting", False)]
+
+
 def test_late_rebase_does_not_overwrite_an_amended_request(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     """Another member has computed the content for the first revision, and its entry comes after the second."""
 
