@@ -42,8 +42,8 @@ _RESPONSE_HEADERS = ("config-type", "content-md5", "content-type", "encrypted-da
 _TOKEN = re.compile(rb'(?<="accessToken":")[^"]+')
 _INDEX_DELAY_S = 2.0
 _READ = re.compile(r"GET |gRPC \w+(Query|List|Listen)Request ")
-_ROUTINE = re.compile(r"POST \S*/login\?|gRPC (Server|Health)CheckRequest ")
-"""Requests whose number depends on timing, and which change nothing."""
+_ROUTINE = re.compile(r"POST \S*/login\?|gRPC (Server|Health)CheckRequest |GET /nacos/(v3/admin/core/state)?\?")
+"""Requests that change nothing, and whose answers no change affects: logins, checks, and the kind of the server."""
 
 
 @dataclass(eq=False)

@@ -66,7 +66,7 @@ def test_write_with_two_named_namespaces_is_refused(prod, monkeypatch):
     assert type_in("config set b 1 --context dev").code == 2
     with pytest.raises(nacos_core.SettingsError, match="the argument namespace"):
         nacos_core.connect(context="dev")
-    assert type_in("config set b 1 --context dev -n shop").code == 0
+    assert type_in("config set b 1 --context dev -n shop", "y\n").code == 0
 
 
 @pytest.mark.sweep(1)
@@ -237,5 +237,5 @@ def test_drift_in_one_group_suggests_no_export_over_the_others(prod):
 
 def test_scheduled_edit_names_an_earlier_schedule(prod, monkeypatch):
     monkeypatch.setenv("VISUAL", "true")
-    type_in(f"config set a.yaml 'pool: 12' --at {LATER}")
+    type_in(f"config set a.yaml 'pool: 12' --at {LATER} --yes")
     assert "change-2 changes a.yaml before" in type_in(f"config edit a.yaml --at {LATER}").err

@@ -92,6 +92,8 @@ class Client:
     def _open_part(self, module: Any, name: str) -> Any:
         if name == "Keys":  # it publishes whole contents to servers that know no keys
             return module.Keys(self._session.remote, self.config)
+        if name == "Places":
+            return module.Places(self._session.remote, self._session)
         return getattr(module, name)(self._session.remote)
 
 

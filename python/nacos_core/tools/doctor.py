@@ -30,7 +30,6 @@ def main(out: Printer, client: BlockingClient, security: bool) -> int:
     found = client.cluster.diagnose()
     out.result([{"server": server, "findings": findings} for server, findings in found.items()])
     for server, findings in found.items():
-        width = max([6, *(len(each.check) for each in findings)])
-        out.text(server, *(f"  {each.outcome:<8} {each.check:<{width}} {each.text}" for each in findings))
+        out.text(server, *(f"  {each.outcome:<8} {each.check:<6} {each.text}" for each in findings))
     out.hint("This checks the way to the server. `nacos-core status` checks services and configurations.")
     return REFUSED if any(each.outcome == "problem" for findings in found.values() for each in findings) else DONE

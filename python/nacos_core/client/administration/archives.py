@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from nacos_core.domain.config.archive import Archive
 
 _NAMESPACE_ABSENT: Final = 22001
-_LAYOUT: Final = "move its configurations into {file}/configs/, and then "
+_LAYOUT: Final = (
+    "move its files into {file}/configs/ (for another namespace than public: namespaces/ID/configs/), and then "
+)
 _UNREAD: Final = "this server does not find its file: pack the files without their folder, and with UTF-8 names"
 
 
@@ -92,7 +94,7 @@ def _read_archive(file: Path) -> bytes:
     content = read_bytes(file)
     if b"PK\x05\x06" not in content and not content.startswith(b"PK"):
         use = option(f"`nacos-core config set DATA_ID --file {name}`", "config.set")
-        raise ServerRefused(f"{file} is no zip archive: {use} publishes a single file")
+        warn(f"{file} does not look like a zip archive: {use} publishes a single file")
     return content
 
 

@@ -12,6 +12,8 @@ import msgspec
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.errors import AccessDenied, NotSupported
+from nacos_core.client.http.fallback import Fallback
+from nacos_core.client.session import Session
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries
@@ -58,8 +60,21 @@ class FoundPage(msgspec.Struct, rename="camel"):
 class Places:
     """Searches beyond the namespace of a client."""
 
-    def __init__(self, remote: Remote) -> None:
-        self._remote = remote
+    def __init__(self, remote: Remote, session: Session | None = None) -> None:
+        self._remote, self._session = remote, session
+        self._kind: str | None = None
+
+    async def is_own_server(self, *, over_grpc: bool = False) -> bool:
+        """Return whether the server is nacos-core. Nacos has none of the searches over all namespaces.
+
+        Args:
+            over_grpc: judge by the gRPC connection alone, which the caller needs anyway.
+        """
+        if over_grpc and self._session:
+            return bool(await Fallback(self._session).announces_itself())
+        if self._kind is None:
+            self._kind = await self._remote.admin.identify()
+        return self._kind == "nacos-core"
 
     async def explain_missing_namespace(self) -> str:
         """Return a text if the client's namespace does not exist. The list omits those without a permission, too."""
@@ -68,6 +83,8 @@ class Places:
 
     async def is_denied(self) -> bool:
         """Return whether the user is known to have no permission in the client's namespace."""
+        if not await self.is_own_server():  # Nacos lists all namespaces to every user
+            return False
         try:
             await self._remote.send("GET", "/nacos/v3/admin/core/namespace/check", namespaceId=self._remote.namespace)
         except NacosCoreError as error:
@@ -77,6 +94,9 @@ class Places:
     async def find(self, data_id: str, group: str) -> list[Place]:
         """Return the places with this data id: those in the group first. None if the server cannot search them all."""
         places: list[Place] = []
+        is_announced = await Fallback(self._session).announces_itself() if self._session else None
+        if not (await self.is_own_server() if is_announced is None else is_announced):
+            return places
         with suppress(NacosCoreError):  # a hint must not replace the error that it explains
             for number in range(1, _PAGES_COUNT_MAX + 1):
                 fields = {"namespaceId": "*", "dataId": f"{data_id}*", "pageNo": number, "pageSize": _PAGE_COUNT}
@@ -108,6 +128,8 @@ class Places:
 
         Other listeners of missing ones are ordinary: Spring listens to every name that it could use.
         """
+        if not await self.is_own_server():
+            return []
         try:
             found = await self._list_deliveries("*", "")
         except (AccessDenied, NotSupported):
@@ -160,6 +182,7 @@ class BlockingPlaces(FoundPart[Places]):
     """The methods of ``Places`` for any thread."""
 
     explain_missing_namespace = blocking(Places.explain_missing_namespace)
+    is_own_server = blocking(Places.is_own_server)
     find = blocking(Places.find)
     explain_miss = blocking(Places.explain_miss)
     list_waiting = blocking(Places.list_waiting)

@@ -46,11 +46,14 @@ class Fallback:
 
     async def is_nacos(self) -> bool:
         """Return whether the server lacks the requests that only nacos-core has."""
+        return not await self.announces_itself() and await self._session.is_nacos(over=self)
+
+    async def announces_itself(self) -> bool | None:
+        """Return whether a gRPC connection shows that the server is nacos-core; None without one. It sends no request."""
         if not self._uses_http:
             with self._noting_failure():
-                if await self._session.announces(ABILITY):
-                    return False
-        return await self._session.is_nacos(over=self)
+                return await self._session.announces(ABILITY)
+        return None
 
     async def has_grpc(self) -> bool:
         """Return whether the session has had a gRPC connection. From then on, no request falls back to HTTP."""

@@ -339,7 +339,7 @@ def _add_content(texts: _Texts, key: tuple[str, str], content: bytes, reading: a
         text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
     texts.contents[key] = text
     is_guessed = reading.is_guessed and METADATA_V2 not in texts.metadata
-    if notes := "; ".join(filter(None, (note, is_guessed and "its name is not UTF-8, and was read as GBK"))):
+    if notes := "; ".join(filter(None, (note, "its name is not UTF-8, and was read as GBK" if is_guessed else ""))):
         texts.converted[key] = notes
 
 

@@ -9,6 +9,7 @@ from nacos_core.tools.accounts.user import USERS
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag
 from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
+from nacos_core.tools.shared.target import quote
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -45,6 +46,7 @@ def add(out: Printer, client: BlockingClient, role: str, user: str) -> None:
     """Give a user a role, and create the role if necessary."""
     client.roles.grant(role, user)
     out.result({"added": role}, f"{user} has the role {role}")
+    out.hint(f"`nacos-core permission add {quote(role)} 'NAMESPACE:*:*' r` lets this role read a namespace.")
 
 
 @main.command("remove")

@@ -99,7 +99,9 @@ def apply(
         _print_plan(out, found)
         if found.errors or (guards_namespace and not await _confirm_namespaces(out, found, client.namespace)):
             return False
-        if known is not None and not await _confirm_creation(out, found, known):
+        if known is not None and not await _confirm_creation(
+            out, set(found.new_namespaces) - {client.namespace}, known
+        ):
             return False
         return await _confirm(out, 0 if yes else _count_removals(found))
 
@@ -133,11 +135,11 @@ def _list_namespaces(client: BlockingClient) -> dict[str, str]:
     return {}
 
 
-async def _confirm_creation(out: Printer, found: Plan, known: dict[str, str]) -> bool:
-    """Ask before the name of a folder, which may be mistyped, becomes a namespace."""
-    for each in found.new_namespaces:
+async def _confirm_creation(out: Printer, namespaces: set[str], known: dict[str, str]) -> bool:
+    """Ask before the name of a folder, which may be mistyped, becomes a namespace. The user has not named these."""
+    for each in sorted(namespaces):
         out.note(explain_unknown_namespace(each, known))
-    return not found.new_namespaces or await out.confirm(f"Create {', '.join(found.new_namespaces)}?")
+    return not namespaces or await out.confirm(f"Create {', '.join(sorted(namespaces))}?")
 
 
 def _count_removals(found: Plan) -> int:

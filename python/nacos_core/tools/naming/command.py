@@ -118,7 +118,7 @@ def list_services(
     _print_service(out, found)
     if not exists:
         require_namespace(client)
-        raise nacos_core.NotFound(f"there is no service {service} in group {group}")
+        raise nacos_core.NotFound(f"there is no service {service} in group {group} of namespace {client.namespace}")
 
 
 @main.command("subscribe", is_endless=True)

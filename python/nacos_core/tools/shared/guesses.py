@@ -44,7 +44,6 @@ _UNKNOWN: Final = {
 """By group and by words."""
 _SURPLUS: Final = {
     "config set": _KEY_SET,
-    "config get": _KEY_GET,
     "config history": "`nacos-core config key history DATA_ID KEY` lists the changes of one key",
     "config remove": "`nacos-core config key remove DATA_ID KEY` removes one key",
 }

@@ -50,6 +50,9 @@ def confirm_namespace(out: Printer, client: BlockingClient, yes: bool, *, is_war
     asks = should_ask(out, yes)
     if client.namespace == DEFAULT_NAMESPACE or (is_warned and not asks):
         return
+    # As with a publication, a script gets the warning only from nacos-core.
+    if not asks and not client._places.is_own_server(over_grpc=out.command == "naming register"):
+        return
     if missing := client._places.explain_missing_namespace():
         out.note(missing)
         if asks:

@@ -206,7 +206,8 @@ def _explaining_absence(client: BlockingClient, options: Mapping[str, Any], *, i
     try:
         yield
     except nacos_core.NotFound as error:
-        if is_inside and "group" in options and options.get("data_id"):
+        is_about_event = options.get("event") or options.get("old")  # a hint would seem to mean that event
+        if is_inside and "group" in options and options.get("data_id") and not is_about_event:
             hints = explain_absence(client, options["data_id"], options["group"])
         else:
             hints = [client._places.explain_missing_namespace()] if is_inside else []

@@ -150,7 +150,9 @@ class Run:
         namespaces = config_plan.list_namespaces(folder)
         if (only := self._scope.get("namespace")) is not None:
             if namespace_of(only) not in namespaces:
-                raise SettingsError(f"{self._root} has no namespace {only}, only: {', '.join(namespaces)}")
+                place = "configs/" if only == DEFAULT_NAMESPACE else f"namespaces/{only}/configs/"
+                names = ", ".join(namespaces)
+                raise SettingsError(f"{self._root} has no namespace {only}, only: {names}. Put its files into {place}")
             namespaces = [namespace_of(only)]
         elif not namespaces:
             raise SettingsError(f"{self._root} has no configurations: create configs/ or namespaces/ID/configs/ in it")
