@@ -49,7 +49,7 @@ class Fallback:
         return not await self.announces_itself() and await self._session.is_nacos(over=self)
 
     async def announces_itself(self) -> bool | None:
-        """Return whether a gRPC connection shows that the server is nacos-core; None without one. It sends no request."""
+        """Return whether a gRPC connection shows that the server is nacos-core, or None. This sends no request."""
         if not self._uses_http:
             with self._noting_failure():
                 return await self._session.announces(ABILITY)
