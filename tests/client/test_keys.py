@@ -146,3 +146,17 @@ def test_protected_namespace_needs_a_review():
         assert (opened.state, client.changes.get(opened).change.message, read(client)) == ("open", "why", CONTENT)
         assert client.keys.set(NAME, "name", "y", override="outage").state == "done"
         assert client.keys.history(NAME, "name").events[0].message == "outage"
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "expected"),
+    [
+        ("a.toml", "debug = true\npool = 5 # why\n", {"debug": False, "pool": 6}),
+        ("a.env", 'debug=true\nexport pool="5" # why\n', {"debug": "off", "pool": "6"}),
+    ],
+)
+def test_keys_of_python_formats_reach_the_application(client, name, content, expected):
+    client.config.set(name, content)
+    client.keys.set(name, {"debug": "off", "pool": "6"})
+    assert client.config.live(name, dict).value == expected
+    assert [(each.key, each.comment) for each in client.keys.list(name)] == [("debug", ""), ("pool", "why")]

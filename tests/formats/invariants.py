@@ -19,14 +19,14 @@ from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.formats.yaml_reader import read_yaml
 from nacos_core.results.keys import KeyEdit
 
-KEYED_TYPES = ("yaml", "json", "properties")
-VALIDATED_TYPES = (*KEYED_TYPES, "toml", "xml")
+VALIDATED_TYPES = ("yaml", "json", "properties", "toml", "xml")
+KEYED_TYPES = ("yaml", "json", "properties", "toml", "env")
 
 
 def check_input(data):
     """Check a type, a key, its new value and a content, with `~~` between them."""
     match data.decode(errors="ignore").split("~~", 3):
-        case [type, key, value, text] if type in (*VALIDATED_TYPES, "text"):
+        case [type, key, value, text] if type in (*VALIDATED_TYPES, "env", "text"):
             check_masks(type, text)
             if type in VALIDATED_TYPES:
                 assert find_verdict(type, "{}", text.encode())[0] in ("fits", "type", "content")

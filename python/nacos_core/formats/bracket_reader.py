@@ -66,7 +66,7 @@ def read_json(text: str, tolerance: Tolerance, spend: Spend = spend_nothing) -> 
 
 
 def read_toml(text: str, spend: Spend = spend_nothing) -> Node:
-    """Return the root, with ``Tolerance.ANY``: only masking needs the places of TOML. Raise ``Malformed``."""
+    """Return the root, with ``Tolerance.ANY``, so this does not prove the text valid. Raise ``Malformed``."""
     reader = _Reader(text, Tolerance.ANY, spend)
     children = reader.read_assignments()
     while reader.peek():

@@ -11,7 +11,7 @@ ENV_TYPE: Final = "env"
 ENV_VERSION: Final = 4
 """The first cluster version that has that type. Earlier ones store it as text."""
 ALL_TYPES: Final = TYPES | {ENV_TYPE}
-KEYED_FORMATS: Final = ("yaml", "properties", "json")
+KEYED_FORMATS: Final = ("yaml", "properties", "json", "toml", ENV_TYPE)
 TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
 
 
@@ -46,5 +46,5 @@ def format_of(data_id: str, type: str, *, name_decides_for: Collection[str] = ()
 
 def find_keyed_format(data_id: str, type: str) -> str | None:
     """Return the format in which a configuration is read by key, or None if it has no keys."""
-    format = format_of(data_id, type)
+    format = format_of(data_id, type_of_new_template(data_id, type))  # an env file is usually stored as text
     return format if format in KEYED_FORMATS and not data_id.startswith("cipher-") else None

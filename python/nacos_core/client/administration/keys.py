@@ -46,7 +46,7 @@ _NO_HISTORY: Final = (
 
 
 class Keys:
-    """The single keys of configurations in YAML, properties and JSON. A write leaves all other bytes as they are.
+    """The single keys of YAML, properties, JSON, TOML and env files. A write leaves all other bytes as they are.
 
     Secrets are masked unless ``reveal`` is set, which the audit log records. With ``dry_run``, a write is only checked.
     """

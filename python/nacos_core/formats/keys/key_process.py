@@ -69,7 +69,7 @@ def _list_keys(asked: messages.ListKeys) -> messages.Listed:
         content = _read(asked, asked.version)
     except Uncertain:
         if asked.is_viewer:  # the reason may have a name or a size that the masked text does not show
-            raise Uncertain("the content cannot be read by key: it must be valid YAML, properties or JSON") from None
+            raise Uncertain("the content cannot be read by key: it must be valid in a format that has keys") from None
         raise
     has_revealed = asked.reveals and bool(content.secrets)
     if not asked.key:

@@ -6,8 +6,10 @@ from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 from nacos_core.formats.content_types import find_keyed_format
+from nacos_core.formats.keys.env import EnvOutline
 from nacos_core.formats.keys.outline import Outline, Uncertain
 from nacos_core.formats.keys.properties import PropertiesOutline
+from nacos_core.formats.keys.toml import TomlOutline
 from nacos_core.formats.keys.trees import JsonOutline, YamlOutline
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.formats.references import REFERENCE
@@ -18,6 +20,8 @@ _OUTLINES: Final[dict[str, type[Outline[Any]]]] = {
     "yaml": YamlOutline,
     "json": JsonOutline,
     "properties": PropertiesOutline,
+    "toml": TomlOutline,
+    "env": EnvOutline,
 }
 
 
@@ -33,7 +37,7 @@ def choose_format(data_id: str, type: str) -> str:
     """Return the format of a configuration. Raise ``Uncertain`` if it has no keys."""
     format = find_keyed_format(data_id, type)
     if format is None:
-        raise Uncertain("only plain YAML, properties and JSON have keys")
+        raise Uncertain("only plain YAML, properties, JSON, TOML and env files have keys")
     return format
 
 

@@ -30,7 +30,8 @@ def revert_keys(data_id: str, before: KeyedContent, after: KeyedContent, present
         text = _restore_lines(*(each.stored.content.splitlines(keepends=True) for each in (before, after, present)))
         result = KeyedContent(present.stored._replace(content=text), present.format, present.known)
         check_result(present.outline, result.outline, restored, removed)
-        return result
+        if not any(result.twins.find(it.name, it.scope) for it in restored if it.key not in present.settings):
+            return result
     result = edit_keys(present, [KeyEdit(key, None) for key in removed]).content if removed else present
     stored = Pair(data_id, before.stored, result.stored, present.known).copy([each.key for each in restored])
     return KeyedContent(stored, present.format, present.known)

@@ -5,7 +5,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from nacos_core.formats.keys.outline import LINE_END, Edit, Outline, Part, Setting, Span, Uncertain
 from nacos_core.formats.tree import Node
@@ -203,7 +203,7 @@ class TreeEditor:
         return "\n".join([first, *(indent + each.removeprefix(own) if each else "" for each in lines)])
 
 
-def remove_parts(outline: Outline[TreePart], parts: Sequence[TreePart]) -> Iterator[Edit]:
+def remove_parts(outline: Outline[Any], parts: Sequence[TreePart]) -> Iterator[Edit]:
     """Yield the edits that remove parts. Sections without other keys go too: Spring reads an empty one as a value."""
     removed: dict[Node, set[Node]] = {}
     """The keys that go, by their mappings."""
@@ -226,7 +226,7 @@ def remove_parts(outline: Outline[TreePart], parts: Sequence[TreePart]) -> Itera
                 yield outline.remove_lines(key.start, key.end if is_section else value.end)
 
 
-def remove_in_brackets(outline: Outline[TreePart], spans: Sequence[Span], indexes: Collection[int]) -> Iterator[Edit]:
+def remove_in_brackets(outline: Outline[Any], spans: Sequence[Span], indexes: Collection[int]) -> Iterator[Edit]:
     """Remove some of the pairs or items at these places, with their commas. Comments on other lines stay."""
     text = outline.text
     for start, value_end in (spans[each] for each in indexes):
@@ -243,7 +243,7 @@ def remove_in_brackets(outline: Outline[TreePart], spans: Sequence[Span], indexe
         yield Edit(comma.start("comma"), comma.end("comma" if is_before_comment else 0), "")
 
 
-def find_indent(outline: Outline[TreePart], at: int) -> str:
+def find_indent(outline: Outline[Any], at: int) -> str:
     """Return the white space at the beginning of the line of a position."""
     line = outline.text[outline.find_line_start(at) : at]
     return line[: len(line) - len(line.lstrip(" \t"))]

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import Any
 
 from nacos_core.formats.keys.outline import Edit, ItemEditor, Outline, Single, Uncertain, Value
 from nacos_core.formats.keys.tree_edits import TreePart, find_indent, remove_in_brackets, rest_of_line
@@ -17,7 +18,7 @@ class _TreeItems(ItemEditor):
         spell: returns a value in one line, with the given kind of quotes.
     """
 
-    def __init__(self, outline: Outline[TreePart], part: TreePart, spell: Callable[[Value, str], str]) -> None:
+    def __init__(self, outline: Outline[Any], part: TreePart, spell: Callable[[Value, str], str]) -> None:
         self._outline, self._part, self._spell = outline, part, spell
         self._items = part.node.children
 

@@ -62,7 +62,7 @@ _spelling: Final = option(
     type=click.Choice(["text", "boolean", "number", "json"]),
     help="text, boolean, number, or json, as for a list (default: the present type, if the value fits it)",
 )
-main: Final = Group("key", "Read and change single keys of YAML, properties and JSON. All other bytes stay.")
+main: Final = Group("key", "Read and change single keys of YAML, properties, JSON, TOML and env files.")
 
 
 @main.command("list")

@@ -40,7 +40,7 @@ class WantedKeys(Parameters):
 
 @endpoint(GET(*paths("/list")), access="permission", response=KeyList, statuses=(404,))
 async def list_keys(call: Call, asked: WantedKeys) -> KeyList:
-    """Return the keys of a configuration in YAML, properties or JSON, with their values."""
+    """Return the keys of a configuration in YAML, properties, JSON, TOML or an env file, with their values."""
     context, config = call.context, asked.config
     if asked.reveals:
         check(context, call.request, "r", "config", config)
