@@ -318,8 +318,8 @@ class BlockingClient:
     webhooks: LazyPart["BlockingWebhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["BlockingCluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")
-    _places: LazyPart["BlockingPlaces"] = LazyPart("places", "Places")
-    _matches: LazyPart["BlockingMatches"] = LazyPart("matches", "Matches")
+    places: LazyPart["BlockingPlaces"] = LazyPart("places", "Places")
+    matches: LazyPart["BlockingMatches"] = LazyPart("matches", "Matches")
     _older: LazyPart["BlockingOlderNames"] = LazyPart("older_names", "OlderNames")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:

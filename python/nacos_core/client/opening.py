@@ -37,7 +37,9 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.cluster import Cluster
     from nacos_core.client.administration.gray import GrayReleases
     from nacos_core.client.administration.keys import Keys
+    from nacos_core.client.administration.matches import Matches
     from nacos_core.client.administration.namespaces import Namespaces
+    from nacos_core.client.administration.places import Places
     from nacos_core.client.administration.values import Values
     from nacos_core.client.administration.webhooks import Webhooks
 
@@ -68,6 +70,8 @@ class Client:
     webhooks: LazyPart["Webhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["Cluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["Backups"] = LazyPart("backups", "Backups")
+    places: LazyPart["Places"] = LazyPart("places", "Places")
+    matches: LazyPart["Matches"] = LazyPart("matches", "Matches")
 
     def __new__(cls, *arguments: object, **named: object) -> Self:
         if len(arguments) == 1 or "servers" in named or not (arguments or named):

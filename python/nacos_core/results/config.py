@@ -305,3 +305,29 @@ class FoundDeliveries(msgspec.Struct, rename="camel"):
     """Only on request."""
     unchecked_members: list[str] = []
     """Members that have not named all their stale clients, because they have too many or an old version."""
+
+
+class Place(msgspec.Struct, frozen=True, rename="camel"):
+    """The namespace and the group of a configuration."""
+
+    namespace_id: str
+    group_name: str
+
+    def describe(self, asked: "Place") -> str:
+        """Name the namespace, and the group unless it is the one that was asked for."""
+        group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
+        return f"namespace {self.namespace_id}{group}"
+
+
+class Waiting(Place, frozen=True, rename="camel"):
+    """The listeners of a name at a place that lacks it."""
+
+    clients: list[str]
+    """Their addresses, with the names of their applications."""
+
+
+class MatchingLine(msgspec.Struct, frozen=True):
+    """A line of a content, which counts from 1. Its text is masked, and a long one is cut around the match."""
+
+    number: int
+    text: str

@@ -183,7 +183,9 @@ class Cluster:
             for server in admin.servers
         }
         if server := next((each for each in admin.servers if can_be_asked(found[str(each)])), None):
-            found[str(server)] += await check_namespace(Remote(admin.at(server), self._remote.namespace))
+            found[str(server)] += await check_namespace(
+                Remote(admin.at(server).without_confirmation(), self._remote.namespace)
+            )
         return found
 
 

@@ -10,7 +10,6 @@ from difflib import SequenceMatcher
 from typing import Final
 
 import anyio.to_thread
-import msgspec
 
 from nacos_core.client.administration.one_config import VERSION_PATH, read_stored
 from nacos_core.client.administration.places import SEARCH_PATH, FoundPage
@@ -20,17 +19,11 @@ from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.errors import NacosCoreError
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.masking.hiding import hide
+from nacos_core.results.config import MatchingLine
 
 _SHOWN_CHARACTERS: Final = 200
 _NAMESPACES_PAGE_COUNT: Final = 500
 _split_lines = re.compile(r"\r\n|\r|\n").split
-
-
-class Line(msgspec.Struct, frozen=True):
-    """A line of a content, which counts from 1. Its text is masked, and a long one is cut around the match."""
-
-    number: int
-    text: str
 
 
 class Matches:
@@ -39,7 +32,7 @@ class Matches:
     def __init__(self, remote: Remote) -> None:
         self._remote = remote
 
-    async def read_lines(self, data_id: str, group: str, pattern: str) -> list[Line]:
+    async def read_lines(self, data_id: str, group: str, pattern: str) -> list[MatchingLine]:
         """Return the lines of a configuration that a pattern matches."""
         if (stored := await read_stored(self._remote, data_id, group)) is None:
             return []
@@ -59,7 +52,7 @@ class Matches:
         return []
 
 
-def find_lines(content: str, hidden: str, pattern: str) -> list[Line]:
+def find_lines(content: str, hidden: str, pattern: str) -> list[MatchingLine]:
     """Return the lines of ``hidden`` that stand for the matching lines of ``content``.
 
     A line matches if it has all parts of the pattern. If the pattern spans lines, one part is enough.
@@ -69,7 +62,7 @@ def find_lines(content: str, hidden: str, pattern: str) -> list[Line]:
     found = [at for at, line in enumerate(plain) if parts and all(part in line for part in parts)]
     found = found or [at for at, line in enumerate(plain) if any(part in line for part in parts)]
     places = _align(plain, masked)
-    return [Line(at + 1, _cut(masked[places[at]].strip(), parts)) for at in found]
+    return [MatchingLine(at + 1, _cut(masked[places[at]].strip(), parts)) for at in found]
 
 
 def _align(plain: Sequence[str], masked: Sequence[str]) -> Sequence[int]:

@@ -3,7 +3,7 @@
 import logging
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime
@@ -13,11 +13,13 @@ from nacos_core.client.spelling import option
 
 if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeRow
-    from nacos_core.results.config import GrayVersion
+    from nacos_core.results.config import GrayVersion, Place
 
 LOGGER: Final = logging.getLogger("nacos_core.client.administration")
 PENDING: Final = ("draft", "open", "scheduled")
 
+_PLACES_COUNT: Final = 5
+"""Places in one message."""
 _OLD_DATA: Final = "no leader has confirmed this answer"
 _COLLECTED: Final = ContextVar[tuple[list[str], ...]]("collected_warnings", default=())
 
@@ -127,3 +129,9 @@ def describe_formal_change(gray: "GrayVersion") -> str:
 def count_of(count: int, noun: str) -> str:
     """Return a number with its noun, as in "2 secrets"."""
     return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
+def describe_places(places: "Sequence[Place]", asked: "Place") -> str:
+    """Name the first places."""
+    rest = f", and {len(places) - _PLACES_COUNT} more" if len(places) > _PLACES_COUNT else ""
+    return ", ".join(each.describe(asked) for each in places[:_PLACES_COUNT]) + rest

@@ -3,47 +3,28 @@
 These searches run only after a miss, and only for commands. Servers list only what the user may read.
 """
 
-from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
 import msgspec
 
 from nacos_core.client.administration.namespaces import explain_missing
+from nacos_core.client.administration.notes import describe_places
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.errors import AccessDenied, NotSupported
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.session import Session
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.errors import NacosCoreError
-from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries
+from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries, Place, Waiting
 
 SEARCH_PATH: Final = "/nacos/v3/console/cs/config/search"
 _DELIVERY_PATH: Final = "/nacos/v3/console/cs/config/delivery"
 _PAGE_COUNT: Final = 500
 _PAGES_COUNT_MAX: Final = 10
 _NAMED_COUNT: Final = 5
-"""Places in one message."""
+"""Misplaced listeners that are named."""
 _SEARCHES_COUNT_MAX: Final = 200
-
-
-class Place(msgspec.Struct, frozen=True, rename="camel"):
-    """The namespace and the group of a configuration."""
-
-    namespace_id: str
-    group_name: str
-
-    def describe(self, asked: "Place") -> str:
-        """Name the namespace, and the group unless it is the one that was asked for."""
-        group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
-        return f"namespace {self.namespace_id}{group}"
-
-
-class Waiting(Place, frozen=True, rename="camel"):
-    """The listeners of a name at a place that lacks it."""
-
-    clients: list[str]
-    """Their addresses, with the names of their applications."""
 
 
 class _Found(Place, frozen=True, rename="camel"):
@@ -58,7 +39,7 @@ class FoundPage(msgspec.Struct, rename="camel"):
 
 
 class Places:
-    """Searches beyond the namespace of a client."""
+    """The places beyond the namespace of a client at which a name exists or is awaited."""
 
     def __init__(self, remote: Remote, session: Session | None = None) -> None:
         self._remote, self._session = remote, session
@@ -92,7 +73,7 @@ class Places:
         return False
 
     async def find(self, data_id: str, group: str) -> list[Place]:
-        """Return the places with this data id: those in the group first. None if the server cannot search them all."""
+        """Return the places with this data id: those in the group first. It is empty if the server cannot tell."""
         places: list[Place] = []
         is_announced = await Fallback(self._session).announces_itself() if self._session else None
         if not (await self.is_own_server() if is_announced is None else is_announced):
@@ -142,7 +123,7 @@ class Places:
         while searched < min(len(missing), _SEARCHES_COUNT_MAX) and len(texts) < _NAMED_COUNT:
             texts += await self._explain_listener(missing[searched])
             searched += 1
-        if searched < len(missing) or len(found.items) < found.total_count or found.silent_member_count:
+        if searched < len(missing) or len(found.items) < found.total_count:  # the health names silent members
             texts.append("not all listeners were checked: `nacos-core config delivery DATA_ID` checks those of a name")
         return texts
 
@@ -158,31 +139,14 @@ class Places:
     async def _list_deliveries(self, namespace: str, data_id: str) -> FoundDeliveries:
         return await self._remote.get(f"{_DELIVERY_PATH}/list", FoundDeliveries, namespaceId=namespace, dataId=data_id)
 
-    async def is_used(self) -> bool:
-        """Return whether the client's namespace has configurations or services, as far as the user may see."""
-        namespace = self._remote.namespace
-        with suppress(NacosCoreError):
-            if [each async for each in self._remote.configs.search(count=1)]:
-                return True
-        with suppress(NacosCoreError):
-            path = "/nacos/v3/admin/ns/service/list"
-            return bool(
-                (await self._remote.send("GET", path, namespaceId=namespace, pageNo=1, pageSize=1))["totalCount"]
-            )
-        return False
-
-
-def describe_places(places: Sequence[Place], asked: Place) -> str:
-    """Name the first places."""
-    rest = f", and {len(places) - _NAMED_COUNT} more" if len(places) > _NAMED_COUNT else ""
-    return ", ".join(each.describe(asked) for each in places[:_NAMED_COUNT]) + rest
-
 
 class BlockingPlaces(FoundPart[Places]):
     """The methods of ``Places`` for any thread."""
 
     explain_missing_namespace = blocking(Places.explain_missing_namespace)
     is_own_server = blocking(Places.is_own_server)
+    is_denied = blocking(Places.is_denied)
+    explain_listeners = blocking(Places.explain_listeners)
     find = blocking(Places.find)
     explain_miss = blocking(Places.explain_miss)
     list_waiting = blocking(Places.list_waiting)

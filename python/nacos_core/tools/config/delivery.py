@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.client.administration.places import Place, Waiting, describe_places
+from nacos_core.client.administration.notes import describe_places
 from nacos_core.errors import NacosCoreError
 from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.shared.commands import command
@@ -14,7 +14,7 @@ from nacos_core.tools.shared.remote import in_group
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
-    from nacos_core.results.config import Delivery, ListeningClient, OtherRejection
+    from nacos_core.results.config import Delivery, ListeningClient, OtherRejection, Waiting
     from nacos_core.tools.shared.printer import Printer
 
 _STATES: Final = ("rejected", "behind", "waiting", "received", "applied")
@@ -27,8 +27,10 @@ _NAMED_COUNT: Final = 10
 @in_group()
 def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
     """Show which clients have received, applied or rejected a configuration; exit code 1 after a rejection."""
+    from nacos_core.results.config import Place
+
     found = client.config.delivery(data_id, group=group)
-    places = [] if found.exists else client._places.find(data_id, group)
+    places = [] if found.exists else client.places.find(data_id, group)
     waiting = _list_waiting(out, client, data_id, group)
     rows = [_row(each, " (does not listen)", "rejected") for each in found.other_rejections]
     rows += [_row(it, f":{it.client_port}" if it.client_port else "", _name_state(it)) for it in found.clients]
@@ -42,7 +44,7 @@ def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
     asked = Place(client.namespace, group)
     if not found.exists:
         elsewhere = f"it exists in {describe_places(places, asked)}" if places else ""
-        hints = elsewhere, client._places.explain_missing_namespace()
+        hints = elsewhere, client.places.explain_missing_namespace()
         out.note("; ".join(filter(None, (f"namespace {client.namespace} has no {data_id} of group {group}", *hints))))
     if not found.clients:
         out.note(f"no client listens to {data_id} of group {group}")
@@ -56,7 +58,7 @@ def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
 
 def _list_waiting(out: Printer, client: BlockingClient, data_id: str, group: str) -> list[Waiting]:
     try:
-        return client._places.list_waiting(data_id, group)
+        return client.places.list_waiting(data_id, group)
     except NacosCoreError as error:
         out.note(f"listeners in other namespaces were not checked: {error}")
         return []

@@ -12,8 +12,7 @@ from nacos_core.tools.shared.remote import in_group, require_namespace
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
-    from nacos_core.client.administration.matches import Line
-    from nacos_core.results.config import FoundConfig
+    from nacos_core.results.config import FoundConfig, MatchingLine
     from nacos_core.tools.shared.printer import Printer
 
 _LONG_COUNT: Final = 1000
@@ -41,7 +40,7 @@ def list_configs(out: Printer, client: BlockingClient, data_id: str, **filters: 
         found = list(client.config.list(data_id, progress=bar, **filters))
     pattern = filters["content"]
     # A pipe gets the released table. JSON often ends in logs, so it has only lines that the server has masked.
-    has_lines = bool(pattern.strip("*")) and (out.is_for_person or (out.is_json and client._places.is_own_server()))
+    has_lines = bool(pattern.strip("*")) and (out.is_for_person or (out.is_json and client.places.is_own_server()))
     lines = _load_lines(out, client, found, pattern) if has_lines else {}
     out.result([out.merge(each, lines=lines.get(each)) for each in found] if has_lines else found)
     out.table(_HEADS, ((each.data_id, each.group, each.type, each.md5, each.application) for each in found))
@@ -61,11 +60,11 @@ def list_configs(out: Printer, client: BlockingClient, data_id: str, **filters: 
 
 def _load_lines(
     out: Printer, client: BlockingClient, found: list[FoundConfig], pattern: str
-) -> dict[FoundConfig, list[Line]]:
+) -> dict[FoundConfig, list[MatchingLine]]:
     lines = {}
     try:
         for each in found[:_OPENED_COUNT]:
-            lines[each] = client._matches.read_lines(each.data_id, each.group, pattern)
+            lines[each] = client.matches.read_lines(each.data_id, each.group, pattern)
     except nacos_core.NacosCoreError as error:
         out.note(f"cannot show all matching lines: {error}")
     if len(found) > _OPENED_COUNT:
@@ -75,7 +74,7 @@ def _load_lines(
 
 def _point_elsewhere(out: Printer, client: BlockingClient, data_id: str, group: str, pattern: str) -> None:
     """Name the other uses of a text. A template has it only through a value, which the search does not see."""
-    if others := client._matches.list_other_namespaces(data_id, group, pattern):
+    if others := client.matches.list_other_namespaces(data_id, group, pattern):
         out.hint(f"Other namespaces have this text too: {', '.join(others)}. -n searches one of them.")
     with suppress(nacos_core.NacosCoreError):  # Nacos has no values
         parts = pattern.split("*")

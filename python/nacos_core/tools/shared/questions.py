@@ -51,9 +51,9 @@ def confirm_namespace(out: Printer, client: BlockingClient, yes: bool, *, is_war
     if client.namespace == DEFAULT_NAMESPACE or (is_warned and not asks):
         return
     # As with a publication, a script gets the warning only from nacos-core.
-    if not asks and not client._places.is_own_server(over_grpc=out.command == "naming register"):
+    if not asks and not client.places.is_own_server(over_grpc=out.command == "naming register"):
         return
-    if missing := client._places.explain_missing_namespace():
+    if missing := client.places.explain_missing_namespace():
         out.note(missing)
         if asks:
             out.hint(f"`nacos-core namespace add {quote(client.namespace)}` creates it.")

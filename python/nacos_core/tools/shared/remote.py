@@ -210,7 +210,7 @@ def _explaining_absence(client: BlockingClient, options: Mapping[str, Any], *, i
         if is_inside and "group" in options and options.get("data_id") and not is_about_event:
             hints = explain_absence(client, options["data_id"], options["group"])
         else:
-            hints = [client._places.explain_missing_namespace()] if is_inside else []
+            hints = [client.places.explain_missing_namespace()] if is_inside else []
         if added := [each for each in hints if each not in str(error)]:
             raise nacos_core.NotFound("; ".join((str(error).rstrip("."), *added)), error.code) from None
         raise
@@ -218,7 +218,7 @@ def _explaining_absence(client: BlockingClient, options: Mapping[str, Any], *, i
 
 def explain_absence(client: BlockingClient, data_id: str, group: str) -> list[str]:
     """Return the hints for a configuration that may be missing."""
-    return list(filter(None, (client._places.explain_miss(data_id, group), client._places.explain_missing_namespace())))
+    return list(filter(None, (client.places.explain_miss(data_id, group), client.places.explain_missing_namespace())))
 
 
 def find_default_server() -> tuple[str, Context | None]:
