@@ -70,7 +70,7 @@ class KeyedContent:
 
     def read_value(self, setting: Setting[Any]) -> Value:
         """Return a value with its secrets, and with its references as they are written."""
-        return self.outline.read_value(setting, lambda single, span: self._restore(single, span, setting))
+        return self.outline.read_value(setting, self._restore)
 
     def explain_missing(self, key: str) -> Uncertain:
         """Return the error for a key that the content does not have. It suggests no name that has a secret."""
@@ -135,7 +135,11 @@ class KeyedContent:
             raise Uncertain("the search for its secrets takes too long, so its keys are shown only with its secrets")
         value = whole = self.read_value(setting)
         if not reveals and self.secrets:
-            masked = self.outline.read_value(setting, lambda single, span: self._mask(single, span, setting))
+            has_secret = any(self._within(*each) for each in setting.spans)
+            masked = self.outline.read_value(
+                setting,
+                lambda single, span: self._mask(single, span) if span or has_secret else self._restore(single, None),
+            )
             value = _mask_names(masked, self._list_stray_secrets(setting))
         key = setting.key if reveals else self.hide_key(setting.key)
         obstacle = setting.obstacle or (HAS_REFERENCE if self.has_reference(setting) else "")
@@ -143,18 +147,26 @@ class KeyedContent:
         typed, comment = to_typed(value), self._read_comment(setting, reveals=reveals)
         return ConfigKey(key, text, type, value != whole, obstacle, typed if is_portable(typed) else None, comment)
 
-    def _restore(self, single: Single, span: Span | None, setting: Setting[Any]) -> Single:
+    def _restore(self, single: Single, span: Span | None) -> Single:
         """Put references in the place of the numbers that stood for them. Their type is not known."""
         text = single.text
-        for start, end in [span] if span else setting.spans:
-            for found in REFERENCE.finditer(self.outline.text, start, end):
-                text = text.replace(self.outline.readable[found.start() : found.end()], found[0])
+        for number, reference in (self._find_references(*span) if span else self._references).items():
+            text = text.replace(number, reference)
         return single if text == single.text else Single("text", text)
 
-    def _mask(self, single: Single, span: Span | None, setting: Setting[Any]) -> Single:
+    def _find_references(self, start: int, end: int) -> dict[str, str]:
+        """Return the references of a place, by the numbers that stand for them."""
+        found = REFERENCE.finditer(self.outline.text, start, end)
+        return {self.outline.readable[each.start() : each.end()]: each[0] for each in found}
+
+    @cached_property
+    def _references(self) -> dict[str, str]:
+        return self._find_references(0, len(self.outline.text))
+
+    def _mask(self, single: Single, span: Span | None) -> Single:
         """A masked value is a text, because its type would tell more than a mask does."""
-        if not any(self._within(*each) for each in ([span] if span else setting.spans)):
-            return self._restore(single, span, setting)
+        if span and not self._within(*span):
+            return self._restore(single, span)
         return Single("text", self.outline.strip_quotes(self._hide(*span)) if span else MASK)
 
     def _list_stray_secrets(self, setting: Setting[Any]) -> set[str]:

@@ -164,7 +164,7 @@ class _Editor:
         old = self._find_value(self._keys[edit.key])
         if isinstance(old, list) and isinstance(value, list):
             change = compare_lists(old, value)
-            if len(change.removed) < len(old) or not value:
+            if old and (len(change.removed) < len(old) or not value):
                 self._change_list(edit.key, old, change)
                 return
         self._write([(edit, value)])
@@ -207,7 +207,8 @@ class _Editor:
             raise Uncertain(f"{old.key}: its value contains a comment, which would be lost")
         if self.content.has_reference(old):
             raise Uncertain(f"{old.key}: {HAS_REFERENCE}")
-        if old.type not in (new.type, "null", "section") and not self.content.has_opening(old):
+        is_level = old.type == "boolean" and bool(split_logger(old.name)[1])  # `OFF`
+        if old.type not in (new.type, "null", "section") and not (is_level or self.content.has_opening(old)):
             self.warnings.append(warn_of_type(edit.key, old.type, new.type, edit.spelling))
 
     # --- items
@@ -240,12 +241,12 @@ class _Editor:
     def _plan_addition(self, edit: ItemEdit, old: list[Value]) -> ListChange:
         given = Given(self.content.outline, edit.key, edit.value or "", edit.spelling)
         value = read_json(edit.key, to_json(given.read_item(old)))  # as a request for later will write it again
+        self.warnings += given.warnings
         if edit.index is None and find_meaning(value) in map(find_meaning, old):
             self.warnings.append(KeyWarning("item-exists", f"{edit.key} has this item already", edit.key))
             return ListChange()
         if (edit.index or 0) > len(old):
             raise Uncertain(f"{edit.key}: the index of a new item is 0 to {len(old)}, not {edit.index}")
-        self.warnings += given.warnings
         return ListChange(added={len(old) if edit.index is None else edit.index: [value]})
 
     def _plan_removal(self, edit: ItemEdit, old: list[Value]) -> ListChange:
@@ -256,8 +257,9 @@ class _Editor:
         text = edit.value or ""
         wanted = find_meaning(Given(self.content.outline, edit.key, text, edit.spelling).read_item(old))
         written = text if edit.spelling in ("auto", "kept") else None  # in a list of mixed types, no guess is safe
-        found = {at for at, each in enumerate(old) if find_meaning(each) == wanted}
-        found = found or {at for at, each in enumerate(old) if isinstance(each, Single) and each.text == written}
+        equal = {at for at, each in enumerate(old) if find_meaning(each) == wanted}
+        literal = {at for at, each in enumerate(old) if isinstance(each, Single) and each.text == written}
+        found = equal & literal or equal or literal
         if not found:
             raise Uncertain(f"{edit.key} has no such item")
         return ListChange(removed=found)
@@ -268,6 +270,8 @@ class _Editor:
             return
         key, new = self._keys[given], change.apply(old)
         setting, outline = self.content.settings[key], self.content.outline
+        if "" in setting.values:  # Spring reads the single value, and ignores the items
+            raise Uncertain(f"{key}: it has both items and a single value: edit the text instead")
         wanted = new or outline.empty_list
         if outline.open_list(setting) is None or (not new and wanted != []):
             if any(each.tag for each in setting.values.values()):

@@ -176,6 +176,8 @@ class Given:
 
     def _guess(self) -> Single:
         text, word = self._text, self._text.lower()
+        if self._spelling == "auto" and _is_json_list(text):
+            self._warn_of_text("list")
         if self._spelling != "auto" or not self._outline.has_types:
             return Single("text", text)
         if word in ("true", "false"):
@@ -186,8 +188,6 @@ class Given:
             self._warn_of_text("number")
         elif word in _WORDS and self._may_be_switch():  # `no` is also Norway, and `off` a mode
             self._warn_of_text("boolean")
-        elif _is_json_list(text):
-            self._warn_of_text("list")
         return Single("text", text)
 
     def _may_be_switch(self) -> bool:
