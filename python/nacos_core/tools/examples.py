@@ -70,6 +70,8 @@ config delivery orders.yaml
 config key list orders.yaml
 config key get orders.yaml db.pool
 config key remove orders.yaml db.legacy
+config key add-item orders.yaml hosts db3
+config key remove-item orders.yaml hosts db1
 config key history orders.yaml db.pool
 config key set orders.yaml db.pool 30 --steps 25,100
 config key set orders.yaml db.host db2 db.port 3307 --remove db.url
