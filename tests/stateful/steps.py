@@ -297,7 +297,7 @@ class Steps(RuleBasedStateMachine):
     def find_own_keys(self, item, before, after):
         """Return the keys to which an undo keeps if others have changed. It needs the same attributes all along."""
         versions = before, after, self.model.items.get(item)
-        if item.kind != "config" or not all(versions) or versions[1] == versions[2]:
+        if item.kind != "config" or not all(versions):
             return []
         has_same_attributes = len({(each["description"], is_template(each)) for each in versions}) == 1
         return [key for key in CONTENT_KEYS if has_same_attributes and before[key] != after[key]]

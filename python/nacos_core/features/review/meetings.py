@@ -88,7 +88,7 @@ def foresee(state: "StateMachine", intent: Intent, verdicts: Mapping[int, bool] 
     """
     before = intent.before or _survey(state, intent.items)
     if intent.request is not None:
-        return _foresee_later(state, intent, intent.request, before)
+        return _foresee_later(state, intent, intent.request, before, verdicts)
     edits = find_edits(state, intent.commands)
     is_unchanged = intent.was_unchanged if intent.before else _has_no_effect(state, intent.commands, edits)
     if intent.bases and not is_unchanged and not any(check_conditions(state, each) for each in intent.commands):
@@ -96,7 +96,7 @@ def foresee(state: "StateMachine", intent: Intent, verdicts: Mapping[int, bool] 
     is_imagined = bool(edits) and not is_unchanged
     after = _survey(lay_over(state, edits, intent.items.values) if is_imagined else state, intent.items, before)
     comparison = _Comparison(intent.items, before, after, is_unchanged)
-    doubts = [] if is_unchanged else list(_list_doubts(after, edits))
+    doubts = [] if is_unchanged else list(_list_doubts(after.requests, edits))
     open_doubts = [each for each in doubts if each.request_id not in verdicts]
     met = [
         *comparison.meet_rollouts(state),
@@ -135,10 +135,10 @@ def _survey(state: "StateMachine", items: Items, before: Survey | None = None) -
     return survey
 
 
-def _list_doubts(after: Survey, edits: Sequence[Edit]) -> Iterator[Doubt]:
+def _list_doubts(after: Mapping[int, RequestStanding], edits: Sequence[Edit]) -> Iterator[Doubt]:
     changed = {each.key: each for each in edits}
-    following = [(each.request, it.keyed.key) for each in after.requests.values() for it in each.behind]
-    for id, standing in after.requests.items():
+    following = [(each.request, it.keyed.key) for each in after.values() for it in each.behind]
+    for id, standing in after.items():
         if standing.is_stale:
             continue
         behind = {each.keyed.key: each for each in standing.behind}
@@ -218,7 +218,9 @@ def _meet_releases(items: Items, survey: Survey) -> Iterator[Met]:
 # --- a write that waits for a review or a time
 
 
-def _foresee_later(state: "StateMachine", intent: Intent, request: Request, survey: Survey) -> Foreseen:
+def _foresee_later(
+    state: "StateMachine", intent: Intent, request: Request, survey: Survey, verdicts: Mapping[int, bool]
+) -> Foreseen:
     """Return the same for a request. The members check its bases again, but only once the upgrade is finished."""
     reviews, commands = state[Reviews], list(intent.commands)
     if outdated := check_bases(state, request, commands, intent.bases):
@@ -232,14 +234,19 @@ def _foresee_later(state: "StateMachine", intent: Intent, request: Request, surv
     is_unchanged = _has_no_effect(state, stored, _list_news(state, request, edits)) and _stays(reviews, request)
     later = later._replace(is_unchanged=is_unchanged)
     met = [later.meet_rollout(each) for each in survey.rollouts.values() if later.concerns(each)]
-    for standing in (each for id, each in sorted(survey.requests.items()) if id != request.id):
+    before = {id: each for id, each in sorted(survey.requests.items()) if id != request.id}
+    after = before if is_unchanged else {id: later.affect(reviews, each) for id, each in before.items()}
+    doubts = [] if is_unchanged else [each for each in _list_doubts(after, edits) if each.request_id not in verdicts]
+    for id, standing in before.items():
         if is_unchanged and standing.is_stale and later.concerns(standing) and standing.request.precedes(request):
             raise _refuse_repetition(state, standing.request)
-        is_stale = standing.is_stale if is_unchanged else reviews.is_stale(standing.request, beside=later.request)
-        if is_stale != standing.is_stale or later.concerns(standing):
+        is_stale = after[id].is_stale or not verdicts.get(id, True)
+        if any(each.request_id == id for each in doubts):
+            met.append(Met(standing.request, _name_item(intent.items, standing), "may-outdate"))
+        elif is_stale != standing.is_stale or later.concerns(standing):
             met.append(later.meet_request(standing, is_stale=is_stale))
     refusal = "" if is_unchanged else _find_schedule_refusal(state, later.request)
-    return Foreseen(is_unchanged, [*met, *_meet_releases(intent.items, survey)], refusal=refusal)
+    return Foreseen(is_unchanged, [*met, *_meet_releases(intent.items, survey)], doubts, refusal)
 
 
 def _refuse_repetition(state: "StateMachine", outdated: Request) -> CommandRefused:
@@ -283,6 +290,11 @@ class _Later(NamedTuple):
 
     def concerns(self, other: RequestStanding | RolloutStanding) -> bool:
         return not (other.written.isdisjoint(self.items.keys) and other.used.isdisjoint(self.items.written))
+
+    def affect(self, reviews: Reviews, other: RequestStanding) -> RequestStanding:
+        """Return how another request will stand once this one is stored."""
+        is_stale = reviews.is_stale(other.request, beside=self.request)
+        return other._replace(is_stale=is_stale, behind=reviews.list_behind(other.request, beside=self.request))
 
     def meet_rollout(self, other: RolloutStanding) -> Met:
         is_of_its_release = any(each.release == RELEASE for each in self.request.edits)  # that ends with the rollout

@@ -163,6 +163,15 @@ def test_same_keys_renew_their_request_after_a_changed_value():
         assert not client.changes.get(request).change.is_stale
 
 
+@pytest.mark.parametrize(("values", "effect"), [({"level": "warn"}, "outdated"), ({"pool": 5}, "revives")])
+def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, effect):
+    late = client.keys.set(NAME, "pool", 30, at=after(2))
+    client.keys.set(NAME, "pool", 7)
+    assert effects_of(client.keys.set(NAME, values, at=after(1))) == [(late.id, effect)]
+    client.config.set("other.yaml", "a: 1\n")
+    assert client.changes.get(late).change.is_stale == (effect == "outdated")
+
+
 def test_undo_warns_of_the_schedule_that_it_revives(client):
     schedule = client.keys.set(NAME, "pool", 30, at=after(1))
     early = client.keys.set(NAME, "pool", 30)
