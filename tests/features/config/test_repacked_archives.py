@@ -130,6 +130,9 @@ def test_import_that_lacks_a_listed_file_fails(server, tmp_path):
     url = f"{server.url}/nacos/v3/console/cs/config/import"
     with OPENER.open(Request(f"{url}?policy=SKIP", data, {"Content-Type": "application/zip"})) as answer:
         assert [each["dataId"] for each in json.load(answer)["data"]["failData"]] == ["gone"]
+    older = f"{server.url}/nacos/v1/cs/configs?import=true&policy=SKIP"
+    with OPENER.open(Request(older, data, {"Content-Type": "application/zip"})) as answer:
+        assert json.load(answer)["message"] == "Import Completed With Failures"
     with OPENER.open(Request(f"{url}/preview", data, {"Content-Type": "application/zip"})) as answer:
         assert [each["dataId"] for each in json.load(answer)["data"]["configs"] if each["state"] == "refused"] == [
             "gone"

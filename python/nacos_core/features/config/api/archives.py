@@ -178,7 +178,9 @@ class Import(CopyTarget):
 async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
     """Publish the configurations of an archive of either layout."""
     try:
-        return rest_result(await _import(call, asked), "Import Completed Successfully")
+        result = await _import(call, asked)
+        has_left_out = any(each.message for each in result.fail_data)  # the others exist, and the policy keeps them
+        return rest_result(result, f"Import Completed {'With Failures' if has_left_out else 'Successfully'}")
     except NotCopied as error:
         return refuse(call, error)
     except ArchiveRefused as error:
