@@ -148,7 +148,7 @@ def test_lost_digits_are_asked_and_the_text_is_offered(node: NodeProcess, open_v
 
 
 def test_change_of_a_type_is_asked_in_chinese(node: NodeProcess, open_view: OpenView) -> None:
-    page, namespace = open_keys(node, open_view, CONTENT)
+    page, _ = open_keys(node, open_view, CONTENT)
     button(page, "切换到中文").click()
     page.get_by_label("pool 的值").fill("1O")
     page.get_by_label("cache 的值").fill("true")
