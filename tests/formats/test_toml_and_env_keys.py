@@ -82,6 +82,7 @@ def test_toml_lists_its_keys_as_tomllib_reads_them():
         ("a = { b = 1, c = 2 }\nd = { e = 1 }\n", [("a.c", None), ("d.e", None)], "a = { b = 1 }\n"),
         ("l = [\n  'a', # why\n]", [ItemEdit("l", "add", "b")], "l = [\n  'a', # why\n  'b',\n]"),
         ("l = [\n  1,\n  2, # why\n]", [ItemEdit("l", "remove", "1")], "l = [\n  2, # why\n]"),
+        ("l = [2020-01-01]", [ItemEdit("l", "add", "2020-01-02")], "l = [2020-01-01, 2020-01-02]"),
         ("l = []", [("l", '[{"a": [1], "b.c": "x"}]')], 'l = [{ a = [1], "b.c" = "x" }]'),
         (SERVERS, [ItemEdit("s", "add", '{"host": "c"}')], SERVERS.replace("[db]", '[[s]]\nhost = "c"\n\n[db]')),
         (SERVERS, [ItemEdit("s", "remove", index=0)], "\n" + SERVERS[SERVERS.index("\n# second") :]),
@@ -133,6 +134,11 @@ def test_env_edit_keeps_all_other_bytes(before, edits, after):
 def test_uncertain_edit_is_refused(format, text, change, why):
     with pytest.raises(Uncertain, match=why):
         edit(format, text, change)
+
+
+@pytest.mark.parametrize(("value", "codes"), [("a${b}c", ["filled-in"]), ("${HOME}/y", []), ("${B}", []), ("$b", [])])
+def test_env_asks_before_a_value_that_the_reader_would_fill_in(value, codes):
+    assert [each.code for each in edit("env", "B=1\nA=${HOME}/x\n", ("A", value)).warnings] == codes
 
 
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0") | st.sampled_from("\"'\\#$ \n\r={}")))

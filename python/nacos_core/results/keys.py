@@ -21,6 +21,7 @@ WarningCode: TypeAlias = Literal[
     "similar-key",
     "overridden",
     "still-used",
+    "filled-in",
     "item-exists",
     "schema-unenforced",
     "meeting",

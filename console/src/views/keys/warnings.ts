@@ -18,6 +18,7 @@ const TEXTS = {
   "similar-key": "similarKey",
   "overridden": "overridden",
   "still-used": "stillUsed",
+  "filled-in": "filledIn",
   "item-exists": "itemExists",
   "schema-unenforced": "schemaUnenforced",
   // The dialog and the receipt word meetings themselves.

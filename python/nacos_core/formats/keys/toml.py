@@ -85,7 +85,13 @@ class TomlOutline(Outline[TomlPart]):
         part = setting.parts[0]
         if part.is_table:
             return TableItems(self, setting, lambda: self._empty(setting))
-        return FlowItems(self, part, spell_value) if part.node.items else None
+        first, *others = setting.values.values()
+        like = first if all(each.tag == first.tag for each in others) else Single("text", "")
+
+        def spell(value: Value, style: str) -> str:
+            return spell_value(keep_date(f"each item of {setting.key}", like, value), style)
+
+        return FlowItems(self, part, spell) if part.node.items else None
 
     def read_value(self, setting: Setting[TomlPart], reveal: Reveal) -> Value:
         """Follow the tables of the content, in which a name may have dots."""

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.formats.keys.content import KeyedContent
 from nacos_core.formats.keys.outline import Setting
 from nacos_core.formats.keys.similar import find_similar
@@ -24,11 +25,24 @@ def warn_of_place(content: KeyedContent, key: str, new: Setting[Any]) -> Iterato
     elif new.key not in content.settings and (similar := find_similar(new.name, content.settings.values())):
         other = content.hide_key(similar)
         yield KeyWarning("similar-key", f"{new.key} is a new key, and resembles {other}", key, {"other": other})
+    if content.format == ENV_TYPE and _has_unknown_variable(content, new):
+        text = f"python-dotenv replaces ${{NAME}} in {new.key}, with nothing unless the environment has that variable"
+        yield KeyWarning("filled-in", text, key, needs_consent=True)
     if not new.scope:
         own = _identify(content, new.name)
         profiled = (each for each in content.settings.values() if each.scope)
         if others := _join(content, [each for each in profiled if _identify(content, each.name) == own]):
             yield KeyWarning("overridden", f"{others} still overrides {new.key}", key, {"others": others})
+
+
+def _has_unknown_variable(content: KeyedContent, new: Setting[Any]) -> bool:
+    """Return whether a value begins to use a variable that the file lacks. No quotes protect such a password."""
+    old = content.settings.get(new.key)
+    return bool(_list_placeholders(new) - (_list_placeholders(old) if old else set()) - content.settings.keys())
+
+
+def _list_placeholders(setting: Setting[Any]) -> set[str]:
+    return {name for each in setting.values.values() for name in _placeholder.findall(each.text)}
 
 
 def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[KeyWarning]:
@@ -39,7 +53,7 @@ def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[KeyWa
         return
 
     def is_user(setting: Setting[Any]) -> bool:
-        names = (name for each in setting.values.values() for name in _placeholder.findall(each.text))
+        names = _list_placeholders(setting)
         return setting.scope not in scopes and any(_identify(content, each) == own for each in names)
 
     if others := _join(content, list(filter(is_user, settings))):
