@@ -1,9 +1,9 @@
 """The keys of YAML and JSON."""
 
 import re
+from calendar import monthrange
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime
 from itertools import pairwise
 from typing import Final, NamedTuple, Self
 
@@ -48,7 +48,10 @@ _until_comment = re.compile(r"""[ \t]*+:(?>[ \t]*+(?>[&!|>]\S*+|[\[{]))*+""")
 """The rest of the line of a key whose value goes on in further lines."""
 _RADIXES: Final = (re.compile(r"0x[0-9a-fA-F]{1,64}"), re.compile(r"0b[01]{1,64}"), re.compile(r"0[0-7]{3,4}"))
 """The last are file modes. Other numbers with a leading zero are rarely meant as octal."""
-_is_date = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9]{2}:[0-9]{2}[0-9.:+Z-]*+)?").fullmatch
+_is_date = re.compile(
+    r"((?!0000)[0-9]{4})-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])"
+    r"(?:[T ](?:[01][0-9]|2[0-3])(?::[0-5][0-9]){2}(?:\.[0-9]++)?(?:Z|[-+][01][0-9]:[0-5][0-9])?)?"
+).fullmatch
 
 
 class _Pair(NamedTuple):
@@ -317,10 +320,9 @@ def _choose_logger_path(name: str, logger: str, ways: list[tuple[list[str], str,
 
 
 def _is_valid_date(text: str) -> bool:
-    try:
-        return bool(_is_date(text) and datetime.fromisoformat(text))
-    except ValueError:
-        return False
+    """PyYAML fails at a day that its month does not have."""
+    found = _is_date(text)
+    return found is not None and int(found[3]) <= monthrange(int(found[1]), int(found[2]))[1]
 
 
 def _follow(section: Node, name: str) -> Iterator[tuple[list[str], str, Node]]:

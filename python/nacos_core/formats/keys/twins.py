@@ -29,7 +29,8 @@ class Twins:
     def __init__(self, outline: Outline[Any], settings: Iterable[Setting[Any]] | None = None) -> None:
         self._by_form: dict[tuple[str, str], list[Setting[Any]]] = {}
         if outline.has_relaxed_names:
-            for each in outline.settings.values() if settings is None else settings:
+            chosen = outline.settings.values() if settings is None else settings
+            for each in chosen:
                 for form in {fold(each.name), identify(each.name)}:
                     self._by_form.setdefault((form, each.scope), []).append(each)
 
