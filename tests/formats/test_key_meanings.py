@@ -79,6 +79,7 @@ def test_reader_gets_the_intended_value_and_type(format, old, text, meant, codes
             ["other-spelling?"],
         ),
         ("yaml", "a: 1\nb: x${a}", ("a", None), "b: x${a}", ["still-used?"]),
+        ("yaml", "a:\nb: 1", ("a", "null"), "a:\nb: 1", []),
         ("yaml", "a: 1\nb: x${a:2}", ("a", None), "b: x${a:2}", []),
     ],
     ids=shorten,

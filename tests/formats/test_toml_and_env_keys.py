@@ -104,6 +104,9 @@ def test_toml_edit_keeps_all_other_bytes(before, edits, after):
         ('A="x\ny"\r\nB=1\r\n', [("A", "it's\nz")], 'A="it\'s\\nz"\r\nB=1\r\n'),
         ("A=1", [("B", "${A}/x"), ("C", "${A} x")], 'A=1\nB=${A}/x\nC="${A} x"'),
         ("A=1", [("B", '["a", 1]', "json"), ("C", "true", "json")], "A=1\nB='[\"a\", 1]'\nC=true"),
+        ("A=1", [ItemEdit("L", "add", "a"), ItemEdit("L", "add", "b")], 'A=1\nL=\'["a", "b"]\''),
+        ("L=[80] # why", [ItemEdit("L", "add", "443"), ItemEdit("L", "remove", "80")], "L='[443]' # why"),
+        ("L=[80,443]", [ItemEdit("L", "add", "443")], "L=[80,443]"),
         ("\n# stays\nA=1 # goes\n\nB=2\n", [("A", None)], "\n# stays\n\nB=2\n"),
     ],
 )
@@ -127,6 +130,8 @@ def test_env_edit_keeps_all_other_bytes(before, edits, after):
         ("toml", SERVERS, ItemEdit("s", "add", "1", spelling="json"), "are tables"),
         ("env", "A=1\nno assignment\n", ("A", "2"), "line 2 is not NAME=VALUE"),
         ("env", "A=1\nA=2", ("A", "3"), "set more than once"),
+        ("env", "A=a,b", ItemEdit("A", "add", "c"), "is no list"),
+        ("env", "A=[::1]", ItemEdit("A", "add", "c"), "is not JSON"),
         ("env", "A=1", ("B=C", "3"), "no name for a variable"),
         ("env", "A=1", ("A", "null", "json"), "no null"),
     ],

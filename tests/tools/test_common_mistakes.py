@@ -185,6 +185,8 @@ def test_matching_lines_keep_their_numbers_after_a_long_secret():
         ("context add prod", "nacos-core login"),
         ("config search old", "config list --content"),
         ("grep old", "config list --content"),
+        ("config list --search old", "did you mean --content"),
+        ("naming undrain 10.0.0.7:80", "drain ADDRESS --undo"),
         ("whoami", "context list"),
         ("config diff a.yaml", "config history"),
         ("config set a.yaml b 1", "config key set"),

@@ -218,9 +218,9 @@ class _Editor:
         old = self._list_items(key, edit)
         change = self._plan_addition(edit, old) if edit.action == "add" else self._plan_removal(edit, old)
         warnings_count = len(self.warnings)
-        if old:
+        if old and not self.content.outline.has_json_lists:
             self._change_list(edit.key, old, change)
-        else:
+        elif change != ListChange():
             self._write([(KeyEdit(edit.key, ""), change.apply(old))])
         # An empty text of properties is an empty list, so its type does not change.
         self.warnings[warnings_count:] = [it for it in self.warnings[warnings_count:] if it.code != "type-changes"]
@@ -232,6 +232,10 @@ class _Editor:
         old = self._find_value(key)
         if isinstance(old, list):
             return old
+        if self.content.outline.has_json_lists and isinstance(old, Single) and old.text.startswith("["):
+            items = read_json(edit.key, old.text)
+            assert isinstance(items, list), "it begins with a bracket"
+            return items
         if old is None and edit.action == "remove":
             raise self.content.explain_missing(key)
         if old in (None, self.content.outline.empty_list) or (isinstance(old, Single) and old.type == "null"):

@@ -35,6 +35,7 @@ class EnvOutline(Outline[_Variable]):
     """Each variable is a key, and each value a text."""
 
     has_types = False
+    has_json_lists = True
 
     def _read(self) -> Iterator[Sequence[_Variable]]:
         from nacos_core.formats.env_files import scan_assignments  # only this format needs its library

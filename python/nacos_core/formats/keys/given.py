@@ -80,7 +80,7 @@ class Given:
             raise Uncertain(f"the items of {self._key} are objects or lists: give this one as JSON")
         else:
             value = self._read_beside(others[-1] if len(kinds) == 1 else None)
-        return self._outline.adapt(value)
+        return value if self._outline.has_json_lists else self._outline.adapt(value)
 
     def _read_beside(self, other: Value | None) -> Value:
         if not isinstance(other, Single):
@@ -117,7 +117,7 @@ class Given:
     def _read_like(self, old: Single | None) -> Single:
         text = self._text
         if old is None or old.type == "null":
-            return old if old is not None and text == old.text else self._guess()
+            return old if old is not None and text in (old.text, self._name_null()) else self._guess()
         if old.type == "text":
             return self._follow_text(old)
         if text == old.text:  # also 0755, which a new value could not be
@@ -127,6 +127,10 @@ class Given:
         if old.type == "number" and (number := self._follow_number(old)):
             return Single("number", number)
         return Single("text", text)
+
+    def _name_null(self) -> str | None:
+        """Return the word that stands for null, unless the value is meant as a text."""
+        return "null" if self._spelling == "auto" and self._outline.has_types else None
 
     def _follow_number(self, old: Single) -> str | None:
         if self._outline.has_same_radix(self._text, old.text):

@@ -155,6 +155,8 @@ class Outline(ABC, Generic[P]):
     """False if all single values are texts."""
     has_relaxed_names: ClassVar[bool] = False
     """Spring reads this format, and so takes ``max-size`` and ``maxSize`` for one key."""
+    has_json_lists: ClassVar[bool] = False
+    """It has no lists of its own, so applications take a text in JSON for one."""
     comment_signs: ClassVar[tuple[str, ...]] = ("#",)
     empty_list: ClassVar[Value] = []
     """The value of a list whose last item was removed."""

@@ -234,7 +234,7 @@ def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group:
 @argument("new", type=_EVENT, required=False, help="another one (default: the current content)")
 @in_group()
 def compare(out: Printer, client: BlockingClient, data_id: str, group: str, old: str, new: str | None) -> None:
-    """Compare a version of the history with another one, or with the current content."""
+    """Compare a version of the history with another one, or with the current content. Passwords are not masked."""
     text = client.config.diff(data_id, old, new, group=group)
     if out.is_for_person:
         out.patch(text.split("\n")[:-1])

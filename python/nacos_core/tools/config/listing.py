@@ -74,6 +74,8 @@ def _load_lines(
 
 def _point_elsewhere(out: Printer, client: BlockingClient, data_id: str, group: str, pattern: str) -> None:
     """Name the other uses of a text. A template has it only through a value, which the search does not see."""
+    if pattern.lower() != pattern.upper() and client.places.is_own_server():
+        out.hint("The search tells capital letters from small ones.")
     if others := client.matches.list_other_namespaces(data_id, group, pattern):
         out.hint(f"Other namespaces have this text too: {', '.join(others)}. -n searches one of them.")
     with suppress(nacos_core.NacosCoreError):  # Nacos has no values

@@ -38,10 +38,12 @@ _UNKNOWN: Final = {
         "list ls remove rm delete unset history": "`nacos-core config key --help` lists the commands for the keys of "
         "a configuration. `key` manages the keys that encrypt stored data",
     },
+    "naming": {"undrain resume": "`nacos-core naming drain ADDRESS --undo` brings drained instances back"},
     "namespace": {"use set switch select": _USE},
     "user": {"grant role roles permission": _GRANT, "whoami current": _CONTEXTS},
 }
 """By group and by words."""
+MEANT_OPTIONS: Final = {"--search": "--content", "--grep": "--content"}
 _SURPLUS: Final = {
     "config set": _KEY_SET,
     "config history": "`nacos-core config key history DATA_ID KEY` lists the changes of one key",

@@ -11,7 +11,7 @@ from typing import Final
 import click
 
 from nacos_core.common.suggestions import guess_of
-from nacos_core.tools.shared.guesses import hint_at_surplus
+from nacos_core.tools.shared.guesses import MEANT_OPTIONS, hint_at_surplus
 
 _NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
 _LATER_OPTIONS: Final = ("--context", "--stop-signal")
@@ -107,7 +107,8 @@ class Words:
             return "too many arguments: put -- before one that begins with -"
         if candidates:
             return f"{name} could be {' or '.join(candidates)}"
-        return f"unknown option {name}{guess_of(name, list(self._options))}"
+        meant = MEANT_OPTIONS.get(name, "")
+        return f"unknown option {name}{guess_of(meant if meant in self._options else name, list(self._options))}"
 
     def _check_count(self, arguments: list[str]) -> None:
         takes_any_count = any(each.nargs == -1 for each in self._arguments)
