@@ -60,10 +60,10 @@ class Changes:
             with_keys: name the changed keys of each listed configuration.
         """
         filters = {"namespaceId": namespace, "since": since, "until": until, "user": user, "name": name, "kind": kind}
-        filters["keys"] = with_keys
         if data_id:
             filters |= {"namespaceId": namespace or self._remote.namespace, "groupName": group, "dataId": data_id}
-        query = {"open": open_only, "clients": with_clients, **{field: it for field, it in filters.items() if it}}
+        wanted = {**filters, "keys": with_keys}
+        query = {"open": open_only, "clients": with_clients, **{field: it for field, it in wanted.items() if it}}
 
         async def read(position: str) -> Page[ChangeRow]:
             found = await self._remote.send(
