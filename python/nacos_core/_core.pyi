@@ -1864,6 +1864,9 @@ class LogError(Exception):
 class LogCorrupt(LogError):
     """The log is damaged: synced bytes have changed. The message names the file and the offset."""
 
+class LogLost(LogCorrupt):
+    """The damage leaves no intact entry and no snapshot."""
+
 class LogKeyMissing(LogError):
     """A file is encrypted with a key that was not given. The file is not damaged."""
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core._core import Log, LogCorrupt
+from nacos_core._core import Log, LogCorrupt, LogLost
 from nacos_core.consensus.membership.settings import ClusterSettings, cluster_settings
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
@@ -38,8 +38,6 @@ FOLDER_DAMAGED: Final = Trouble(
 )
 _INCARNATION_LEAD_MS: Final = 60_000
 """Quick restarts may have moved the lost incarnation ahead of the clock."""
-_NOTHING_INTACT: Final = "No entry can be read"
-"""The words of the log for a damage that leaves nothing for ``cluster recover``."""
 
 
 class Damage(msgspec.Struct, frozen=True):
@@ -124,7 +122,7 @@ def judge_damage(error: LogCorrupt | FolderDamaged, storage: Storage, settings: 
             )
     elif isinstance(error, FolderDamaged):
         remedy = "Move the folder aside: a member then joins with a new id, and a single node needs a backup"
-    elif _NOTHING_INTACT in str(error):
+    elif isinstance(error, LogLost):  # nothing is left for `cluster recover`
         remedy = "If a snapshot or another file was deleted or not copied, put it back. Otherwise restore a backup"
     else:
         remedy = (

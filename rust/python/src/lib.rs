@@ -63,7 +63,7 @@ mod _core {
     };
     #[pymodule_export]
     use super::log::{
-        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked,
+        Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked, LogLost,
         SnapshotFile, Synced, unpack,
     };
     #[pymodule_export]

@@ -22,6 +22,7 @@ use pyo3::types::{PyBytes, PyList, PySlice};
 
 create_exception!(nacos_core._core, LogError, PyException, "An operation of the log failed.");
 create_exception!(nacos_core._core, LogCorrupt, LogError, "The log is damaged: synced bytes have changed.");
+create_exception!(nacos_core._core, LogLost, LogCorrupt, "The damage leaves no intact entry and no snapshot.");
 create_exception!(nacos_core._core, LogKeyMissing, LogError, "A file is encrypted with a key that was not given.");
 create_exception!(nacos_core._core, LogLocked, LogError, "Another process uses the data folder.");
 create_exception!(
@@ -43,6 +44,7 @@ const SIMULATED_ZERO_AHEAD_BYTES: usize = 4096;
 fn to_py_err(error: log::LogError) -> PyErr {
     let text = error.to_string();
     match error {
+        log::LogError::Damaged { is_total: true, .. } => LogLost::new_err(text),
         log::LogError::Damaged { .. } => LogCorrupt::new_err(text),
         log::LogError::KeyMissing { .. } => LogKeyMissing::new_err(text),
         log::LogError::Locked { .. } => LogLocked::new_err(text),

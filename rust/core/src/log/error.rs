@@ -11,8 +11,9 @@ pub enum LogError {
     #[error("cannot {action} {path}: {source}")]
     Io { action: &'static str, path: String, source: io::Error },
     /// Synced bytes have changed, are missing or cannot be read. The remedy depends on who else has the data.
+    /// `is_total`: recovery has found neither an intact entry nor a snapshot.
     #[error("{path} is damaged at offset {offset}: {what}")]
-    Damaged { path: String, offset: u64, what: String },
+    Damaged { path: String, offset: u64, what: String, is_total: bool },
     /// The header of a file is intact, but names an unknown format.
     #[error("{path} was written by another version of the format: start the version that wrote it")]
     UnknownFormat { path: String },
@@ -84,13 +85,15 @@ impl LogError {
     }
 
     pub(crate) fn damaged(path: &str, offset: u64, what: &str) -> Self {
-        LogError::Damaged { path: path.to_owned(), offset, what: what.to_owned() }
+        LogError::Damaged { path: path.to_owned(), offset, what: what.to_owned(), is_total: false }
     }
 
     /// Return the same damage once more. Errors of the system cannot be cloned.
     pub(crate) fn copy_of_damage(&self) -> Self {
         match self {
-            LogError::Damaged { path, offset, what } => LogError::damaged(path, *offset, what),
+            LogError::Damaged { path, offset, what, is_total } => {
+                LogError::Damaged { path: path.clone(), offset: *offset, what: what.clone(), is_total: *is_total }
+            }
             other => LogError::damaged("the log", 0, &other.to_string()),
         }
     }

@@ -202,5 +202,5 @@ fn read(file: &dyn DiskFile, path: &str, data: &mut [u8], offset: usize) -> Resu
 }
 
 fn damaged(path: String, offset: usize, what: &str) -> LogError {
-    LogError::Damaged { path, offset: offset as u64, what: what.to_owned() }
+    LogError::Damaged { path, offset: offset as u64, what: what.to_owned(), is_total: false }
 }

@@ -93,8 +93,7 @@ impl SegmentHeader {
         let keys = keys.ok_or_else(|| missing(stamp, path))?;
         let cipher = keys.cipher(stamp, Purpose::Segment, &self.encode()[16..STAMP_OFFSET], path)?;
         if !cipher.open(HEADER_NUMBER, &[], &mut [], *tag) {
-            let what = "the segment header has been changed".to_owned();
-            return Err(LogError::Damaged { path: path.to_owned(), offset: 0, what });
+            return Err(LogError::damaged(path, 0, "the segment header has been changed"));
         }
         Ok(Some(Arc::new(cipher)))
     }

@@ -250,7 +250,7 @@ impl Survey {
 
     /// Add to a loss how far the data reaches.
     fn with_reach(&self, loss: LogError) -> LogError {
-        let LogError::Damaged { path, offset, what } = loss else { return loss };
+        let LogError::Damaged { path, offset, what, .. } = loss else { return loss };
         let intact_index = self.replay.index.last_index().max(self.snapshot.index);
         let reach = match intact_index {
             0 => "No entry can be read".to_owned(),
@@ -258,7 +258,8 @@ impl Survey {
         };
         let known = self.witnessed.as_ref().filter(|end| end.last_index > intact_index);
         let known = known.map(|end| format!("; the log had reached entry {}", end.last_index));
-        LogError::Damaged { path, offset, what: format!("{what}. {reach}{}", known.unwrap_or_default()) }
+        let what = format!("{what}. {reach}{}", known.unwrap_or_default());
+        LogError::Damaged { path, offset, what, is_total: intact_index == 0 }
     }
 }
 

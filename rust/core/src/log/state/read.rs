@@ -184,7 +184,7 @@ impl PendingRead {
         for (at, position) in self.positions.iter().enumerate() {
             let index = self.first_index + at as u64;
             let offset = SEGMENT_HEADER_BYTES + position - self.segment_position;
-            let damaged = |what: &str| LogError::Damaged { path: self.path.clone(), offset, what: what.to_owned() };
+            let damaged = |what: &str| LogError::damaged(&self.path, offset, what);
             let (record, _) = match window.record(offset, Place { salt: self.salt, position: *position })? {
                 Ok(found) => found,
                 Err(Defect::Invalid(what)) => return Err(damaged(what)),
@@ -204,9 +204,5 @@ impl PendingRead {
 }
 
 fn damaged_memory(index: u64) -> LogError {
-    LogError::Damaged {
-        path: "the log in memory".into(),
-        offset: 0,
-        what: format!("entry {index} is missing at its position"),
-    }
+    LogError::damaged("the log in memory", 0, &format!("entry {index} is missing at its position"))
 }
