@@ -12,7 +12,7 @@ from reference.commands import list_commands
 from reference.limits import list_limits
 from reference.metrics import list_metrics
 
-from nacos_core.domain.releases import RELEASES
+from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.features.accounts.commands import BindRole, CreateUser, PermitRole
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.gray_commands import PublishGray
@@ -28,7 +28,6 @@ from nacos_core.features.webhooks.commands import AddTarget, Announce
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
-from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 from nacos_core.settings import OPTIONS
 from nacos_core.system.trouble_kinds import KINDS
 

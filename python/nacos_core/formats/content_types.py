@@ -8,8 +8,6 @@ TYPES: Final = frozenset({"text", "json", "xml", "yaml", "html", "properties", "
 """The types that a file extension gives to any content."""
 ENV_TYPE: Final = "env"
 """Only a new template gets this type by its name. One with the type text keeps it, and so its finished content."""
-ENV_VERSION: Final = 4
-"""The first cluster version that has that type. Earlier ones store it as text."""
 ALL_TYPES: Final = TYPES | {ENV_TYPE}
 KEYED_FORMATS: Final = ("yaml", "properties", "json", "toml", ENV_TYPE)
 TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}

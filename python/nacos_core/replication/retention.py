@@ -2,8 +2,6 @@
 
 from typing import Final, NamedTuple
 
-LASTING_VERSION: Final = 5
-"""From this cluster version on, only the leader deletes records of the past. Before, each store has fixed limits."""
 WARNING_PERCENT: Final = 80
 """A trouble begins when the data that must stay fills this much of its room."""
 _DAY_MS: Final = 86_400_000

@@ -18,23 +18,12 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.domain.releases import RELEASES
+from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION, FIRST_TRACKED_VERSION, RELEASES
 from nacos_core.errors import ApplyFailed, CommandRefused
 
 VERSION: Final = len(RELEASES) - 1
 """The version of this program."""
 
-FIRST_TRACKED_VERSION: Final = 2
-"""Programs before this version know nothing of versions, so the use of their commands cannot be marked in the log."""
-
-FIRST_EXPLICIT_VERSION: Final = 3
-"""The commands of this and later versions wait until the operator has finished the upgrade."""
-
-ORDERED_ERAS_VERSION: Final = 5
-"""A stale member of an earlier version may promote its site without a person's order."""
-
-WIDE_INPUT_VERSION: Final = 6
-"""Members of earlier versions refuse Chinese names, and more than 1,024 characters of metadata."""
 
 SNAPSHOT_VERSION: Final = 2
 """The format of the state that 0.1.0 reads. A state that needs a later version has that version plus one."""

@@ -8,11 +8,12 @@ from typing import get_args
 import msgspec
 import pytest
 
+from nacos_core.domain.releases import EVIDENCE_VERSION, REASON_CODES_VERSION
 from nacos_core.features import rollouts
-from nacos_core.features.change_store.reasons import REASON_CODES_VERSION, Reason, to_stored
+from nacos_core.features.change_store.reasons import Reason, to_stored
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.commands import DecideWithEvidence, EndRollout
-from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence, Verdict
+from nacos_core.features.rollouts.evidence import Evidence, Verdict
 from nacos_core.features.rollouts.findings import Trouble
 from nacos_core.features.rollouts.reasons import PHRASES, say
 from nacos_core.features.rollouts.state import Tally

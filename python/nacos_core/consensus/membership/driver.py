@@ -44,10 +44,10 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.state import Role, State
-from nacos_core.consensus.sites.guard import LINEAGE_VERSION, EraGuard, EraRefused, WithLineage
+from nacos_core.consensus.sites.guard import EraGuard, EraRefused, WithLineage
 from nacos_core.consensus.sites.lineage import Lineage
-from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.consensus.troubles import describe_mismatch
+from nacos_core.domain.releases import LINEAGE_VERSION, SITES_VERSION
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
 from nacos_core.system.troubles import Trouble

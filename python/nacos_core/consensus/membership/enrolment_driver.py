@@ -38,8 +38,9 @@ from nacos_core.consensus.raft.configuration import (
     RemoveMember,
 )
 from nacos_core.consensus.raft.state import State
+from nacos_core.domain.releases import ORDERED_ERAS_VERSION
 from nacos_core.errors import NacosCoreError
-from nacos_core.replication.versions import ORDERED_ERAS_VERSION, VERSION
+from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:

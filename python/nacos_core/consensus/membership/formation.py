@@ -19,7 +19,7 @@ from typing import NamedTuple, TypeAlias
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX
-from nacos_core.replication.versions import ORDERED_ERAS_VERSION
+from nacos_core.domain.releases import ORDERED_ERAS_VERSION
 
 
 @dataclass(frozen=True, slots=True)

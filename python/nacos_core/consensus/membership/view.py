@@ -6,8 +6,8 @@ import msgspec
 import trio
 
 from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
+from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION
 from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
-from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 from nacos_core.results.cluster import FollowerState, RaftState
 
 if TYPE_CHECKING:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.releases import SECRET_NOTES_VERSION
 from nacos_core.errors import HandshakeRefused
 from nacos_core.system.keys import DIGEST_KEY_BYTES
 from nacos_core.system.secret import digest_key
@@ -24,8 +25,6 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 SECRET_CHANGE_FILE: Final = "secret-change.json"
-_NOTES_VERSION: Final = 7
-"""Older members always derive the key of the digests from their secret."""
 
 
 class _KeptKey(msgspec.Struct, frozen=True, order=True, array_like=True):
@@ -129,7 +128,7 @@ class Secrets:
         derived = digest_key(handshake.secret, DIGEST_KEY_BYTES)
         kept = min(filter(None, (own.kept, other.kept)), default=None)
         key = derived if kept is None else kept.key
-        if key != derived and handshake.peer.version < _NOTES_VERSION:
+        if key != derived and handshake.peer.version < SECRET_NOTES_VERSION:
             raise HandshakeRefused(f"the cluster secret was changed, so node {handshake.peer.node_id} needs 0.7.0")
         if self.is_valid(handshake.secret, self.digest_key):
             if kept is not None or handshake.secret != self.current:

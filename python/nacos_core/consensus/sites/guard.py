@@ -12,8 +12,6 @@ from nacos_core.system.troubles import Trouble
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
 
-LINEAGE_VERSION: Final = 5
-"""Members of earlier cluster versions send and get the messages without a lineage."""
 REPORTED_SECONDS: Final = 10.0
 """How long a trouble outlasts the last ignored message."""
 

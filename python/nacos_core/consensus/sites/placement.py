@@ -1,7 +1,6 @@
 """Where members and votes belong: a cluster has at most two sites, and only members of the primary get a vote."""
 
 from collections.abc import Set
-from typing import Final
 
 from msgspec.structs import replace
 
@@ -19,9 +18,6 @@ from nacos_core.consensus.raft.configuration import (
     RemoveMember,
 )
 from nacos_core.consensus.raft.policy import Policy
-
-SITES_VERSION: Final = 4
-"""Earlier programs drop the sites from the members, so a cluster with sites has used this cluster version."""
 
 
 class Placement(Policy):

@@ -4,9 +4,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.domain.releases import ARGON2_VERSION, OVERLAP_VERSION
 from nacos_core.features.accounts.access_tokens import AccessToken
-from nacos_core.features.accounts.overlaps import OVERLAP_VERSION, format_utc, name_key
-from nacos_core.features.accounts.passwords import ARGON2_VERSION, is_argon2
+from nacos_core.features.accounts.overlaps import format_utc, name_key
+from nacos_core.features.accounts.passwords import is_argon2
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission

@@ -6,10 +6,10 @@ from functools import cache, partial
 from typing import Final
 
 from nacos_core.domain.accounts import ADMINISTRATOR
+from nacos_core.domain.releases import OVERLAP_VERSION
 from nacos_core.features.accounts import commands
 from nacos_core.features.accounts.api import access_tokens, console, details, login, oidc, roles, rotation, users
 from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC
-from nacos_core.features.accounts.overlaps import OVERLAP_VERSION
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts

@@ -8,8 +8,6 @@ import msgspec
 from nacos_core.results.access import EndCause
 from nacos_core.system.clock import timestamp
 
-OVERLAP_VERSION: Final = 7
-"""Members of earlier versions know one password for each user, and one key."""
 LAPSED_KEYS_COUNT_MAX: Final = 1000
 FORMER_PASSWORDS_COUNT_MAX: Final = 8
 ENDS_ALL_LOGINS: Final = (

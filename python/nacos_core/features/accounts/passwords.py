@@ -14,8 +14,6 @@ from nacos_core.replication.commands import encode, md5
 Hash: TypeAlias = Callable[[str, bytes], str]
 """Hashes a password with a new random salt."""
 
-ARGON2_VERSION: Final = 6
-"""Members of earlier versions verify only scrypt and bcrypt."""
 SALT_BYTES: Final = 16
 
 # The costs of both schemes are among those that OWASP's Password Storage Cheat Sheet recommends.

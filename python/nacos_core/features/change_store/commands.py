@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, Any, get_args
 
-from nacos_core.features.change_store.records import RECORDS_VERSION
+from nacos_core.domain.releases import RECORDS_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, encode
 from nacos_core.results.changes import BulkKind, Kind

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.replication.retention import LASTING_VERSION
+from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:

@@ -4,8 +4,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-REASON_CODES_VERSION: Final = 6
-"""The first cluster version that stores the codes. Before it, the log and the state have only the English text."""
+from nacos_core.domain.releases import REASON_CODES_VERSION
 
 
 class Phrase(msgspec.Struct, frozen=True, array_like=True, gc=False):

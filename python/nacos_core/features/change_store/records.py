@@ -8,9 +8,6 @@ from nacos_core.common.names import Key
 from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.results.changes import Kind, State
 
-RECORDS_VERSION: Final = 4
-"""The first cluster version that records every change, and gives it a number."""
-
 OPEN_STATES: Final = ("draft", "open", "scheduled", "running", "paused", "waiting")
 
 _RECORD_BYTES: Final = 300

@@ -8,11 +8,11 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import LASTING_VERSION, RECORDS_VERSION
 from nacos_core.features.change_store import released
 from nacos_core.features.change_store.reasons import StoredReason
-from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem, InstanceItems, Record, ValueItem
+from nacos_core.features.change_store.records import ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.era_ids import skip_to_era
-from nacos_core.replication.retention import LASTING_VERSION
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.changes import Kind, State
 

@@ -10,8 +10,9 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.releases import FORMER_SECRETS_VERSION, RECORDS_VERSION, VALUES_VERSION
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem, ValueItem
+from nacos_core.features.change_store.records import ConfigItem, ValueItem
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues, RemoveConfig
 from nacos_core.features.config.edits import FINISHED_BYTES_MAX, ConfigEdit, fill_all
@@ -21,7 +22,7 @@ from nacos_core.features.config.transactions import report_part
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.values.changes import ValueChange, check_together
 from nacos_core.features.values.filling import Filler, Filling
-from nacos_core.features.values.state import FORMER_SECRETS_VERSION, VALUES_VERSION, Values
+from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import (
     ITEM_BYTES,
     Command,

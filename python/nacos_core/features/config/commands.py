@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.domain.config.attributes import IS_TEMPLATE, Omitted
+from nacos_core.domain.releases import VALUES_VERSION
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
-from nacos_core.features.values.state import VALUES_VERSION
 from nacos_core.replication.commands import (
     ITEM_BYTES,
     Command,

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import ENV_VERSION, MESSAGES_VERSION, WIDE_INPUT_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import Values
-from nacos_core.formats.content_types import ENV_TYPE, ENV_VERSION
+from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, walk
-from nacos_core.replication.versions import WIDE_INPUT_VERSION
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
@@ -23,8 +23,6 @@ CONFIGURATION: Final = "configuration"
 
 FINISHED_BYTES_MAX: Final = 32 * 1024 * 1024
 """Finished contents of one command. A member does nothing else while it fills them in."""
-
-_MESSAGES_VERSION: Final = 2
 
 
 class NewVersion(NamedTuple):
@@ -115,7 +113,7 @@ class ConfigEdit(OfConfig, frozen=True):
 
     def needed_version(self) -> int:
         is_env = getattr(self, "type", "") == ENV_TYPE
-        return max(super().needed_version(), _MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
+        return max(super().needed_version(), MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
 
     def for_older_members(self) -> Command | None:
         return msgspec.structs.replace(self, message="") if self._message else None

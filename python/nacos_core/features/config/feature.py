@@ -6,6 +6,7 @@ from typing import Final
 
 from nacos_core.common.strictness import Strictness
 from nacos_core.domain.config.reports import ABILITY, FILES_ABILITY
+from nacos_core.domain.releases import ENV_VERSION
 from nacos_core.features.config import commands, gray_commands, quota_commands
 from nacos_core.features.config.api import (
     applies,
@@ -52,7 +53,6 @@ from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard
 from nacos_core.features.config.transactions import Transaction
-from nacos_core.formats.content_types import ENV_VERSION
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host

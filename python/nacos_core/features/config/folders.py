@@ -10,6 +10,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import VALUE_GROUP
+from nacos_core.domain.releases import FOLDERS_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
@@ -19,8 +20,6 @@ from nacos_core.replication.versions import VersionState
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-FOLDERS_VERSION: Final = 3
-"""The first cluster version that keeps marks."""
 MARKS_COUNT_MAX: Final = 100_000
 """Beyond it, the oldest mark is forgotten. All members must use the same limit."""
 

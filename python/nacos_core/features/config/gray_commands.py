@@ -3,19 +3,19 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.domain.config.attributes import IS_TEMPLATE
+from nacos_core.domain.releases import TAGV2_VERSION, VALUES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, NewVersion, OfConfig
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.values.filling import Filling
-from nacos_core.features.values.state import VALUES_VERSION
 from nacos_core.replication.commands import Command, Growth, RawOutcome, from_core, refuse_invalid
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
     from nacos_core.replication.state_machine import StateMachine
 
-_KIND_VERSIONS: Final = {"tagv2": 2, "tagv2-multi": 2}
+_KIND_VERSIONS: Final = {"tagv2": TAGV2_VERSION, "tagv2-multi": TAGV2_VERSION}
 """The first version that knows a kind of gray rule."""
 
 

@@ -4,13 +4,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.features.change_store.reach import Loss, Reach
 from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
-from nacos_core.replication.retention import LASTING_VERSION
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

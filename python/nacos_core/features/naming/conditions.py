@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import CONDITIONS_VERSION
 from nacos_core.features.naming.losses import FLAPPING_MS, PLANNED_REASONS, Losses
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.results.naming import Event, State
@@ -18,7 +19,6 @@ from nacos_core.results.naming import Event, State
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-CONDITIONS_VERSION: Final = 5
 RECENT_MS: Final = 3_600_000
 """Older events matter only through the stored condition."""
 RESTART_MS: Final = 120_000

@@ -9,8 +9,9 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.domain.naming.model import Instance, write_instances
+from nacos_core.domain.releases import RECORDS_VERSION
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_store.records import RECORDS_VERSION, InstanceItems
+from nacos_core.features.change_store.records import InstanceItems
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import (

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.sites.placement import SITES_VERSION
+from nacos_core.domain.releases import LISTED_VERSION, SITES_VERSION
 from nacos_core.features.change_store.records import InstanceItems
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.naming import wide_input
@@ -18,9 +18,6 @@ from nacos_core.replication.versions import VersionState
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.replication.state_machine import StateMachine
-
-LISTED_VERSION: Final = 5
-"""The first cluster version that lists a new minimum as a change of a service, without any instance."""
 
 
 class SavedMinimums(msgspec.Struct):

@@ -3,7 +3,8 @@
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
-from nacos_core.replication.versions import WIDE_INPUT_VERSION, VersionState
+from nacos_core.domain.releases import WIDE_INPUT_VERSION
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -2,11 +2,10 @@
 
 from typing import TYPE_CHECKING, ClassVar
 
-from nacos_core.domain.releases import RELEASES
+from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
-from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.state import ChangeStore
@@ -23,7 +24,7 @@ from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, W
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.config.versions import Version
 from nacos_core.features.review.edits import Edit, find_edits
-from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
+from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollout, Rollouts
 from nacos_core.features.values.state import reference_of

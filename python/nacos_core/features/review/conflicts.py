@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.edits import Edit, list_sharers
-from nacos_core.features.review.planned import PLANNED_VERSION, Planned, list_used_keys
-from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
+from nacos_core.features.review.planned import Planned, list_used_keys
+from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout, StartRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.replication.versions import VersionState

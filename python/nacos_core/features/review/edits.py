@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import USED_VALUES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges
@@ -30,8 +31,6 @@ if TYPE_CHECKING:
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
 """Commands and differences of all requests. Closed ones make room for new ones."""
 
-USED_VALUES_VERSION: Final = 4
-"""The first cluster version whose requests record the values that they use."""
 
 _ACTIONS: Final[dict[type, Action]] = {
     config.PublishConfig: "publish",

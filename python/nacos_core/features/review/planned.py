@@ -6,13 +6,14 @@ is applied. Version 0.5.0 has fixed its form: the number of the change as a nega
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 from msgspec.structs import asdict, replace
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
+from nacos_core.domain.releases import FRESH_ATTRIBUTES_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, rebase_apply
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
@@ -27,10 +28,6 @@ from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
-
-PLANNED_VERSION: Final = 5
-"""The first cluster version in which a scheduled change builds on earlier ones."""
-_FRESH_ATTRIBUTES_VERSION: Final = 6
 
 
 class OpenEdits(NamedTuple):
@@ -137,7 +134,7 @@ def adapt(state: "StateMachine", command: Command, plan: dict[Key, Planned]) -> 
 def _adapt_publication(state: "StateMachine", command: PublishConfig, replaced: Version | None) -> PublishConfig:
     """Fit a publication to the planned version that it will replace."""
     if replaced is None:
-        return _clear_omitted(command) if state[VersionState].used >= _FRESH_ATTRIBUTES_VERSION else command
+        return _clear_omitted(command) if state[VersionState].used >= FRESH_ATTRIBUTES_VERSION else command
     present = state.hub.configs.get(*command.key)
     becomes_template = "values" in replaced.fields and (present is None or not present.values)
     if isinstance(command, PublishWithValues) or not becomes_template:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION, RESOURCES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_store.state import ChangeStore
@@ -37,10 +38,6 @@ CLOSED_COUNT_MAX: Final = 1000
 """Beyond it, the requests that were closed first are deleted."""
 REQUEST_KEPT_MS: Final = 90 * 86_400_000
 """A request is deleted this long after its last change, unless it is scheduled."""
-RESOURCES_VERSION: Final = 3
-"""The first cluster version that reviews resources of the AI registry, instead of their configurations."""
-BASES_VERSION: Final = 6
-"""The first cluster version whose requests know which contents were computed, and whose refusals name changes."""
 _HELD: Final = "held since a forced promotion: withdraw it, or release it with `nacos-core cluster resume`"
 """The start of the comment that marks a held schedule. Snapshots store it, so it must not change."""
 _DOUBTED: Final = "it was open at a forced promotion: the former primary may have changed, rejected or withdrawn it"
@@ -267,7 +264,7 @@ class Reviews:
         Args:
             beside: another request that is about to be stored.
         """
-        if not request.at_ms or self._state[VersionState].used < planned.PLANNED_VERSION:
+        if not request.at_ms or self._state[VersionState].used < PLANNED_VERSION:
             return {}
         keys = planned.list_used_keys(request.edits)
         others = (self._requests | ({beside.id: beside} if beside else {})).values()
@@ -322,7 +319,7 @@ class Reviews:
         if behind := {each.keyed.key for each in self.list_behind(request, is_due=is_due, beside=beside)}:
             stored = [each for each in stored if each.key not in behind]
             edits = [each for each in edits if each.key not in behind]
-        if request.at_ms and self._state[VersionState].used >= planned.PLANNED_VERSION:
+        if request.at_ms and self._state[VersionState].used >= PLANNED_VERSION:
             for each in (stored, edits):  # a projection has the templates of a value in another order
                 each.sort(key=lambda it: (it.key, it.release))
         return len(edits) != len(stored) or any(map(_differs, stored, edits))

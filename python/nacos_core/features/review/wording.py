@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.meetings import Fate, Meeting
 from nacos_core.common.names import Key
 from nacos_core.domain.config import warnings
+from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.meetings import Met
-from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
+from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.review.survey import Items
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.state import Rollout

@@ -12,8 +12,6 @@ from nacos_core.common.printable import to_line
 from nacos_core.features.change_store.reasons import Reason
 from nacos_core.features.rollouts.reasons import say
 
-COHORTS_VERSION: Final = 5
-"""The first cluster version that stores cohorts. Before it, all listeners of a rollout count together."""
 _NAMED_COUNT: Final = 5
 
 Listener: TypeAlias = tuple[str, str]

@@ -5,23 +5,30 @@ from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias, cast
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import (
+    CHANGE_IDS_VERSION,
+    COHORTS_VERSION,
+    ERA_IDS_VERSION,
+    EVIDENCE_VERSION,
+    REASON_CODES_VERSION,
+    RECORDS_VERSION,
+)
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_store.reasons import REASON_CODES_VERSION, Reason, StoredReason, to_stored
-from nacos_core.features.change_store.records import RECORDS_VERSION, ConfigItem
+from nacos_core.features.change_store.reasons import Reason, StoredReason, to_stored
+from nacos_core.features.change_store.records import ConfigItem
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import CONFIGURATION
 from nacos_core.features.config.gray_commands import PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.rollouts import staging
-from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort
-from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
+from nacos_core.features.rollouts.cohorts import Cohort
+from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.reasons import say, verbatim, with_cause
 from nacos_core.features.rollouts.staging import AnyApply, Release
 from nacos_core.features.rollouts.state import (
-    ERA_IDS_VERSION,
     ROLLOUTS_COUNT_MAX,
     Baseline,
     Rollout,
@@ -54,8 +61,6 @@ from nacos_core.results.rollouts import Ending
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-_CHANGE_IDS_VERSION: Final = 6
-"""Members store refusals, so those name a rollout by its change only from this cluster version on."""
 ENDINGS: Final = {"finished": "has finished", "taken-back": "was taken back", "aborted": "was aborted"}
 
 
@@ -306,7 +311,7 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
-            shows_id = state[VersionState].used >= _CHANGE_IDS_VERSION
+            shows_id = state[VersionState].used >= CHANGE_IDS_VERSION
             name = state[ChangeStore].find_id(rollout.name) if shows_id else f"rollout {rollout.id}"
             raise CommandRefused(f"{name} is running: it is neither paused nor waiting for a person")
         return replace(rollout, phase="running", reason="", is_cleared=rollout.phase == "waiting")

@@ -12,8 +12,6 @@ from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.survey import Address
 from nacos_core.results.rollouts import Kind, State
 
-EVIDENCE_VERSION: Final = 3
-"""The cluster version that stores evidence, and announces a rollout that waits."""
 SUSPECTS_COUNT_MAX: Final = 100
 """Addresses that are kept in each list of suspects."""
 _STATES: Final[dict[State, str]] = {"good": "passed", "bad": "failed", "unknown": "no result"}

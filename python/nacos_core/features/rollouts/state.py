@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import ERA_IDS_VERSION
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_store.reasons import Reason, StoredReason, to_stored
 from nacos_core.features.change_store.state import ChangeStore
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
 _RESUME_COMMAND: Final = verbatim(" `nacos-core cluster resume`")
 _HELD: Final = say("held") + _RESUME_COMMAND
 """The reason that marks a held rollout. Snapshots store it, so it must not change."""
-ERA_IDS_VERSION: Final = 5
-"""The first cluster version in which the ids of rollouts jump with an era."""
 ROLLOUTS_COUNT_MAX: Final = 32
 """Rollouts at the same time. All nodes must use the same limit, because it affects the log."""
 ROLLOUTS_ENDED_COUNT: Final = 200

@@ -6,16 +6,12 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.replication.retention import LASTING_VERSION
+from nacos_core.domain.releases import FORMER_SECRETS_VERSION, LASTING_VERSION
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
     from nacos_core.replication.versions import VersionState
 
-VALUES_VERSION: Final = 3
-"""The first cluster version that has values and templates."""
-FORMER_SECRETS_VERSION: Final = 6
-"""The first cluster version that keeps a removed secret when a plain value takes its name."""
 VERSIONS_COUNT_MAX: Final = 100
 """Versions of one value, the current one included. Masking searches for each text of a secret."""
 VERSIONS_KEPT_COUNT: Final = 10

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import GROUPS_VERSION, REASONS_VERSION
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
@@ -16,10 +17,6 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 TARGETS_COUNT_MAX: Final = 32
-
-REASONS_VERSION: Final = 4
-"""From this version of the cluster on, all members add the reasons to ``service.down``."""
-GROUPS_VERSION: Final = 5
 
 
 class _OfWebhooks(Command, frozen=True):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from features.review.wire.test_review import OPEN, in_node
-from nacos_core.features.review.state import RESOURCES_VERSION
+from nacos_core.domain.releases import RESOURCES_VERSION
 from nacos_core.replication.versions import VersionState
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD

@@ -1,7 +1,8 @@
 """A removed secret outlasts the plain values that take its name."""
 
+from nacos_core.domain.releases import FORMER_SECRETS_VERSION
 from nacos_core.features.values.changes import ValueChange
-from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Values
+from nacos_core.features.values.state import Values
 from nacos_core.replication.versions import VersionState
 from support import stopped
 

@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from nacos_core.domain.releases import ARGON2_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts import passwords
 from nacos_core.features.accounts.commands import RenewHash
-from nacos_core.features.accounts.passwords import ARGON2_VERSION
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.replication.versions import VersionState
 

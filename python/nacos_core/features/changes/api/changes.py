@@ -13,6 +13,7 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
+from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.errors import Denied
 from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
@@ -26,7 +27,7 @@ from nacos_core.features.changes.undo import Obstacle
 from nacos_core.features.review import differences
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Values
-from nacos_core.replication.retention import LASTING_VERSION, find_start
+from nacos_core.replication.retention import find_start
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.changes import (
     ChangeDetails,

@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Notice
+from nacos_core.domain.releases import MEMORY_LIMITS_VERSION
 from nacos_core.features.memory.rules import Room
 from nacos_core.system.memory import MIB
 
@@ -15,8 +16,6 @@ if TYPE_CHECKING:
     from nacos_core.server.feature import Host
 
 LIMITS_FILE: Final = "memory-limits.json"
-_FIRST_VERSION: Final = 3
-"""Members of earlier versions report no limit, and refuse no write for it."""
 
 Table: TypeAlias = dict[str, tuple[int, float]]
 """By node id: the first incarnation with this limit, and the limit in MiB."""
@@ -55,7 +54,7 @@ class MemberLimits:
         """Return whether another member leads, and decides about the writes that this node forwards."""
         if self._cluster is None or self._replica.is_leader or not self._replica.leader_id:
             return False
-        return (self._cluster.version_of(self._replica.leader_id) or 0) >= _FIRST_VERSION
+        return (self._cluster.version_of(self._replica.leader_id) or 0) >= MEMORY_LIMITS_VERSION
 
     async def exchange(self) -> None:
         """Follow changes of the members, send the limits to those that lack them, and save them. Call this often."""
@@ -84,7 +83,7 @@ class MemberLimits:
 
     def _is_old(self, node_id: str) -> bool:
         version = None if self._cluster is None else self._cluster.version_of(node_id)
-        return version is not None and version < _FIRST_VERSION
+        return version is not None and version < MEMORY_LIMITS_VERSION
 
     def _find_room(self) -> None:
         found = [

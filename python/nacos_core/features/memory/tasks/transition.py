@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core._core import HISTORY_BYTES_MAX, HISTORY_KEEP_COUNT
+from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.features.memory.commands import ForgetPast
-from nacos_core.replication.retention import LASTING_VERSION, WARNING_PERCENT
+from nacos_core.replication.retention import WARNING_PERCENT
 from nacos_core.replication.versions import FINISH_COMMAND, VersionState
 from nacos_core.system.troubles import Trouble
 

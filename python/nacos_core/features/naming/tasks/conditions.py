@@ -11,6 +11,7 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import Topic
 from nacos_core.domain.naming.model import Instance
+from nacos_core.domain.releases import CONDITIONS_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
@@ -121,7 +122,7 @@ async def assess_services(context: Context, is_wanted: Callable[[Key], bool]) ->
 
 def stores_conditions(context: Context) -> bool:
     """Return whether the version of the cluster allows that."""
-    return context.state[VersionState].allows(conditions.CONDITIONS_VERSION, context.cluster.founding_version)
+    return context.state[VersionState].allows(CONDITIONS_VERSION, context.cluster.founding_version)
 
 
 async def watch_conditions(host: Host) -> None:

@@ -13,9 +13,9 @@ import trio
 
 from nacos_core._core import __version__
 from nacos_core.consensus.peers.declarations import Notice, Question
+from nacos_core.domain.releases import FIRST_TRACKED_VERSION
 from nacos_core.errors import NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
-from nacos_core.replication.versions import FIRST_TRACKED_VERSION
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.consensus.membership.loads import CountClients
-from nacos_core.consensus.sites.placement import SITES_VERSION
-from nacos_core.domain.releases import RELEASES
+from nacos_core.domain.releases import FIRST_TRACKED_VERSION, RELEASES, SITES_VERSION
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
-from nacos_core.replication.versions import FIRST_TRACKED_VERSION, VersionState
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.writes import Encoded, PlainWrites, Write
 
 if TYPE_CHECKING:

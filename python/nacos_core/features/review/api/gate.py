@@ -13,6 +13,7 @@ import msgspec
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
 from nacos_core.domain.config.rules import read_message
+from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION, RESOURCES_VERSION, USED_VALUES_VERSION
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -33,19 +34,11 @@ from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.bases import Base, without_planned_md5
 from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest, find_own
 from nacos_core.features.review.commands.protections import Override, Permit
-from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, permission_key
+from nacos_core.features.review.edits import find_edits, find_plain, permission_key
 from nacos_core.features.review.meetings import changes_nothing
 from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX
-from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys
-from nacos_core.features.review.state import (
-    BASES_VERSION,
-    RESOURCES_VERSION,
-    Keyed,
-    Protection,
-    Reach,
-    Reviews,
-    explain_protection,
-)
+from nacos_core.features.review.planned import list_used_keys
+from nacos_core.features.review.state import Keyed, Protection, Reach, Reviews, explain_protection
 from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value

@@ -4,11 +4,12 @@ from typing import Final
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
+from nacos_core.domain.releases import RESOURCES_VERSION
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.review.api.gate import require_user, use_version
 from nacos_core.features.review.commands.protections import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce
-from nacos_core.features.review.state import RESOURCES_VERSION, Reviews
+from nacos_core.features.review.state import Reviews
 from nacos_core.results.namespaces import ProtectedNamespace
 from nacos_core.server.authorization import may_enter
 from nacos_core.server.call import Call, Deferred

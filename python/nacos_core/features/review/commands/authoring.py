@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 from msgspec.structs import astuple, replace
 
+from nacos_core.domain.releases import BASES_VERSION, RESOURCES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resources
@@ -25,7 +26,7 @@ from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.merging import check_conditions, merge
 from nacos_core.features.review.resources import ResourceChange
-from nacos_core.features.review.state import BASES_VERSION, PENDING, RESOURCES_VERSION, Keyed, Request, Reviews
+from nacos_core.features.review.state import PENDING, Keyed, Request, Reviews
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, Refusal, encode, sum_growth
 from nacos_core.replication.versions import VersionState
 

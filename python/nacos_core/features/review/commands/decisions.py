@@ -6,6 +6,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
+from nacos_core.domain.releases import PLANNED_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.review.bases import check_due
 from nacos_core.features.review.commands.shared import (
@@ -19,7 +20,7 @@ from nacos_core.features.review.commands.shared import (
 )
 from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import ReviewCommand
-from nacos_core.features.review.planned import PLANNED_VERSION, rebase
+from nacos_core.features.review.planned import rebase
 from nacos_core.features.review.state import PENDING, Request, Reviews
 from nacos_core.replication.commands import Command, Incomplete, NotApplied, Parts, RawOutcome, Refusal
 from nacos_core.replication.versions import VersionState

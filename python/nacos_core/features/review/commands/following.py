@@ -5,12 +5,13 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.review import planned
 from nacos_core.features.review.commands.shared import REQUESTS
 from nacos_core.features.review.edits import ReviewCommand, find_plain
-from nacos_core.features.review.state import BASES_VERSION, Behind, Request, Reviews
+from nacos_core.features.review.state import Behind, Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, encode, md5
 

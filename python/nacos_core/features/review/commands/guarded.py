@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import GUARDS_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.gray_commands import PromoteGray
@@ -14,7 +15,6 @@ from nacos_core.replication.commands import Command, Parts, RawOutcome, Refusal,
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-GUARDS_VERSION: Final = 7
 PROMOTION_UNDOES: Final = "the formal version has changed during the release, and a promotion would undo that"
 
 

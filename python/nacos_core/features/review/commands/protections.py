@@ -4,13 +4,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from nacos_core.domain.releases import RECORDS_VERSION, RESOURCES_VERSION
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.change_store.records import RECORDS_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.commands.shared import find_person
 from nacos_core.features.review.edits import ReviewCommand
-from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reviews
+from nacos_core.features.review.state import Protection, Reviews
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import Command, NotApplied, Parts, RawOutcome, ResourceKey, digest_of, encode

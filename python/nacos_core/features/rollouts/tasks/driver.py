@@ -7,11 +7,11 @@ import msgspec
 import trio
 
 from nacos_core.consensus.membership.topics import KEY_TYPE, JsonAnswer, JsonQuestion, Topic
+from nacos_core.domain.releases import COHORTS_VERSION, EVIDENCE_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.rollouts.cohorts import COHORTS_VERSION
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
-from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
+from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.gathering import gather
 from nacos_core.features.rollouts.judge import Judge
 from nacos_core.features.rollouts.state import Rollout, Rollouts, find_interference

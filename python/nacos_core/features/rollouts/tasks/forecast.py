@@ -6,7 +6,8 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import JsonAnswer, JsonQuestion, Topic
-from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort, drop_covered, name_all
+from nacos_core.domain.releases import COHORTS_VERSION
+from nacos_core.features.rollouts.cohorts import Cohort, drop_covered, name_all
 from nacos_core.features.rollouts.selection import choose
 from nacos_core.features.rollouts.survey import Report, Share, combine
 from nacos_core.features.rollouts.tasks.instances import scan_instances

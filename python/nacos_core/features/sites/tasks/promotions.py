@@ -14,6 +14,7 @@ from nacos_core.consensus.raft.configuration import Configuration, MembershipCha
 from nacos_core.consensus.raft.eras import find_first_term, find_owner
 from nacos_core.consensus.raft.state import Role
 from nacos_core.consensus.sites import placement
+from nacos_core.domain.releases import SITES_VERSION
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
 from nacos_core.server.clients.queries import ask_each
@@ -142,7 +143,7 @@ class SitePromotions:
         leader_id = self._replica.leader_id
         if self._replica.is_leader:
             await self._check_as_leader(site)
-        elif self._cluster.version_of(leader_id) != placement.SITES_VERSION:
+        elif self._cluster.version_of(leader_id) != SITES_VERSION:
             await self._cluster.ask(leader_id, CheckSitePromotion(site), 2 * BEGIN_SECONDS)
         else:  # a leader of 0.4.0 has no dry run, so this member judges by the answers of the others
             commit_index, positions = self._replica.commit_index, await self._survey()

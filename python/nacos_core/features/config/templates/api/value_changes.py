@@ -4,10 +4,11 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
+from nacos_core.domain.releases import FORMER_SECRETS_VERSION
 from nacos_core.domain.values.rules import check_name
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.values.changes import ValueChange, check_limits
-from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Value, Values, reference_of
+from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.masking.hiding import MASK
 from nacos_core.replication.versions import VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, Action, check, may
