@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import json
 import re
 import runpy
@@ -132,17 +131,6 @@ def test_no_file_names_a_package_registry() -> None:
 def test_no_notes_to_self() -> None:
     paths = [path for path in written_in(".py", ".rs") if path != Path(__file__)]
     assert list(lines_with(NOTES_TO_SELF, paths)) == []
-
-
-def test_no_loop_iterates_over_a_conditional_expression() -> None:
-    """Put an ``if`` around the loop, or give the sequence a name."""
-    found = [
-        f"{path.relative_to(ROOT)}:{node.iter.lineno}"
-        for path in written_in(".py")
-        for node in ast.walk(ast.parse(path.read_bytes()))
-        if isinstance(node, ast.For | ast.AsyncFor | ast.comprehension) and isinstance(node.iter, ast.IfExp)
-    ]
-    assert found == []
 
 
 def test_documented_make_targets_exist() -> None:

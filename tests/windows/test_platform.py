@@ -66,10 +66,11 @@ PLATFORM.wait_for_end_of_input()
 
 def test_end_of_the_parent_is_seen() -> None:
     child = """
+import time
 has_ended = PLATFORM.watch_parent()
 print(has_ended(), flush=True)
 while not has_ended():
-    PLATFORM.yield_processor()
+    time.sleep(0)
 print("ended", file=sys.stderr)
 """
     start = f"Popen({[*PYTHON, PRELUDE + child]}, stdout=PIPE, text=True)"

@@ -76,12 +76,6 @@ def config_reader(context: "Context", request: "Request") -> Callable[[Key], boo
     return lambda key: may(context, request, "r", "config", key)
 
 
-def check_whole(context: "Context", request: "Request", action: Action, namespace: str) -> None:
-    """Raise ``Denied`` unless the user may do this with everything in a namespace."""
-    for kind in ("config", "naming"):
-        check(context, request, action, kind, (namespace, ANY, ANY))
-
-
 def check_administrator(context: "Context", request: "Request", name: str) -> None:
     """Raise ``Denied`` unless an administrator calls. ``name``: of the endpoint, for the message."""
     if not needs_no_login(context, request) and not is_administrator(context, request):

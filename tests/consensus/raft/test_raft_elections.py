@@ -76,7 +76,7 @@ def test_messages_wait_until_their_term_is_durable() -> None:
 
 
 def test_leader_keeps_the_term_of_its_election() -> None:
-    """Incrementing the term again, as the seed does, would let another candidate win that term (Election Safety)."""
+    """Incrementing the term again would let another candidate win that term (Election Safety)."""
     server = candidate()
     server.sync()
     server.receives("b", VoteResponse(2, True))

@@ -254,10 +254,6 @@ class Platform(ABC):
     def register_at_fork(self, **hooks: Callable[[], object]) -> None:
         """Call ``os.register_at_fork``, if the system has forks."""
 
-    @abstractmethod
-    def yield_processor(self) -> None:
-        """Let another thread or process run."""
-
     def is_thread_listed(self, native_id: int) -> bool:
         """Return whether the system still lists a thread of this process; False if it has no such list."""
         return False

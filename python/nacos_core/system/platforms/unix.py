@@ -219,9 +219,6 @@ class Unix(Platform):
     def register_at_fork(self, **hooks: Callable[[], object]) -> None:
         os.register_at_fork(**hooks)
 
-    def yield_processor(self) -> None:
-        os.sched_yield()
-
     def confine(self, memory_bytes: int) -> None:
         os.nice(5)
         signal.signal(signal.SIGPROF, signal.SIG_DFL)

@@ -189,9 +189,6 @@ class Windows(Platform):
     def register_at_fork(self, **hooks: Callable[[], object]) -> None:
         pass
 
-    def yield_processor(self) -> None:
-        time.sleep(0)
-
     def confine(self, memory_bytes: int) -> None:
         api.confine_process(memory_bytes)
 
