@@ -1,7 +1,7 @@
 # Further tests and checks
 
 .PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
-.PHONY: delivery last-version soak test-slow test-stateful model verify rust-tests races fuzz python-tests
+.PHONY: coverage delivery last-version soak test-slow test-stateful model verify rust-tests races fuzz python-tests
 
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
 # because they share servers.
@@ -32,6 +32,15 @@ test_both = $(OTHER_MAKE) rust-tests ARGS= >.venv/rust-tests.log 2>&1 & rust=$$!
 ## test-ci: `test` with the core's assertions, whole sweeps, mutants, `test-external` and `test-upgrade`
 test-ci: last-version .venv/.test-tools
 	$(OTHER_MAKE) test PROFILE=quick SWEEPS=whole TESTS='-m "not slow"'
+
+## coverage: the Python tests of `test`, or those of TESTS=FOLDER, and the lines and branches that they reach
+coverage: export NACOS_TEST_SWEEPS = $(SWEEPS)
+coverage: export COVERAGE_FILE := $(TARGET)/coverage/data
+coverage: extension .venv/.test-tools .venv/.tests
+	rm -rf $(TARGET)/coverage && mkdir -p $(TARGET)/coverage
+	$(subst -m pytest,-m coverage run -m pytest,$(PYTEST)) $(TESTS); status=$$?; \
+	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet --directory $(TARGET)/coverage/html \
+	&& $(BIN)/coverage report && exit $$status
 
 ## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
 test-external: extension .venv/.test-tools .venv/.tests
@@ -102,7 +111,7 @@ chaos: extension .venv/.test-tools
 delivery: extension .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos.delivery $(ARGS)
 
-## soak: the wheel in dist/ upgrades the previous release, and serves a site for two hours; needs Java, Maven, Go
+## soak: the wheel in dist/ upgrades the previous release, and serves applications for two hours; needs Java, Maven, Go
 SOAKED_WHEEL ?= $(wildcard dist/*linux*_$(shell uname -m).whl)
 soak: extension .venv/.test-tools last-version
 	@test $(words $(SOAKED_WHEEL)) = 1 || { echo "make: run make release first, or name one wheel in SOAKED_WHEEL" >&2; exit 1; }
