@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -12,7 +11,7 @@ from dataclasses import dataclass
 from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
+from chaos.starvation import STARVED_S, StarvationWatch
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
 from support.patience import PATIENCE_S
 from support.wire import phrases
@@ -92,8 +91,8 @@ class Operator:
         victim.process.send_signal(signal.SIGCONT)
 
     def write_on_slow_links(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
-        term, starvations_count, end = self._term(), self._count_starvations(), time.monotonic() + seconds
-        with self._cluster.slowed(SLOW_LINK):
+        leader, term, end = self._cluster.leader(), self._term(), time.monotonic() + seconds
+        with StarvationWatch(leader.process.pid) as watch, self._cluster.slowed(SLOW_LINK):
             while time.monotonic() < end:
                 content = str(time.monotonic()).ljust(LARGE_BYTES, "x")
                 publish(victim, "large", content)  # may take longer than the member waits for the outcome
@@ -101,15 +100,12 @@ class Operator:
                     lambda content=content: all(holds(n, "large", content) for n in self._cluster.nodes), 30
                 ):
                     raise BrokenPromise("a large write did not reach all members")
-        is_excused = self._allows_overload and self._count_starvations() > starvations_count
-        if self._term() != term and not is_excused:
-            raise BrokenPromise("a large write caused an election")
-
-    def _count_starvations(self) -> int:
-        """Count the times that a member got no processor for most of an election timeout."""
-        logged = "".join(node.errors for node in self._cluster.nodes)
-        pauses_ms = re.findall(r"the process did not run for (\d+) ms", logged)
-        return sum(int(each) / 1000 > TIMEOUT_SECONDS_MAX / 2 for each in pauses_ms)
+        if self._term() == term:
+            return
+        loss = f"the machine kept the former leader {leader.folder.name} from running for {watch.longest_loss_s:.1f} s"
+        if not (self._allows_overload and watch.longest_loss_s > STARVED_S):
+            raise BrokenPromise(f"a large write caused an election; {loss}")
+        print(f"{'':19}excused an election: {loss}", flush=True)
 
     def crash(self, victim: NodeProcess, _peer: NodeProcess, seconds: int) -> None:
         victim.kill()
