@@ -1,6 +1,6 @@
 # Releases
 
-.PHONY: audit sdist pure-wheel wheel check-packages release release-all rust-targets screenshot notices
+.PHONY: release-checks audit sdist pure-wheel wheel check-packages release release-all rust-targets screenshot notices
 
 STAGE := $(TARGET)/publish
 RELEASE_TOOLS := $(STAGE)/tools/bin
@@ -57,6 +57,10 @@ release: pure-wheel wheel check-packages
 
 ## release-all: the same with the wheels for all systems, or for those of TARGETS; needs MinGW and `make rust-targets`
 release-all: pure-wheel $(addprefix wheel-,$(TARGETS)) check-packages
+
+## release-checks: run all checks for a release that have not passed for this commit; ARGS=--status only prints their state
+release-checks:
+	@$(PYTHON) make/release_checks.py $(ARGS)
 
 ## rust-targets: install Rust's libraries for the systems of `release-all`; needs rustup
 rust-targets:
