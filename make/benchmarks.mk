@@ -18,7 +18,7 @@ generator:
 compare: build generator
 	$(BIN)/python benches/compare.py $(ARGS)
 
-## site-bench: play a site of up to 18,000 clients, also on r-nacos
+## site-bench: play an installation of up to 18,000 clients, also on r-nacos
 site-bench: build generator
 	$(BIN)/python benches/site.py $(ARGS)
 

@@ -68,7 +68,7 @@ class Settings:
         number(1, THREADS_COUNT_MAX),
         "N",
         "threads that serve clients",
-        shown="processors, at most 8",
+        shown="CPUs, at most 8",
         more="Up to 15. With 1, the main thread serves them",
     )
     console: bool = _SERVER.option(True, parsers.parse_switch, "on|off", "serve the web console")
@@ -350,7 +350,7 @@ class Settings:
         number(1, HISTORY_EVENTS_PER_KEY_MAX),
         "COUNT",
         "events per configuration that do not expire with age, at most 100",
-        more="They give way when the memory is short",
+        more="They are evicted when the memory is short",
     )
     config_quota: bool = _CONFIGS.option(
         False,

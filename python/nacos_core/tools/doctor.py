@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @command("doctor", epilog="The exit code is 1 if there are problems.")
-@flag("--security", help="check instead which steps to harden the site are missing")
+@flag("--security", help="check instead which steps to harden the installation are missing")
 @namespace_option(help="the namespace of the application (public)")
 @connected()
 def main(out: Printer, client: BlockingClient, security: bool) -> int:

@@ -45,7 +45,7 @@ async def _start(host: Host) -> None:
 
 def _metrics(context: Context) -> Iterator[Family]:
     admission = context.own(MemoryAdmission)
-    text = "Estimated memory of the stored data, without old records that give way to new data."
+    text = "Estimated memory of the stored data, without old records that are evicted for new data."
     yield single("stored_bytes", "gauge", text, admission.usage.stored_bytes)
     text = "Estimated memory of old versions, records of changes and closed requests."
     yield single("history_bytes", "gauge", text, admission.usage.past_bytes)
