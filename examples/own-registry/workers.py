@@ -1,12 +1,11 @@
 """The same with several workers: their parent process runs the node. Start it with `python workers.py`."""
 
-import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import uvicorn
 from fastapi import FastAPI
-from portal import PORT, services
+from portal import PORT, WEB_PORT, services
 
 import nacos_core
 
@@ -15,7 +14,7 @@ import nacos_core
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, nacos_core.Client]]:
     """Connect a worker to the node."""
     async with nacos_core.open_client(f"127.0.0.1:{PORT}") as client:
-        await client.naming.register("portal", "127.0.0.1", 8000)
+        await client.naming.register("portal", "127.0.0.1", WEB_PORT)
         yield {"client": client}
 
 
@@ -24,4 +23,4 @@ app.add_api_route("/services", services)
 
 if __name__ == "__main__":
     with nacos_core.open_node(port=PORT, data="registry"):
-        uvicorn.run("workers:app", port=int(os.environ.get("UVICORN_PORT", "8000")), workers=2)
+        uvicorn.run("workers:app", port=WEB_PORT, workers=2)

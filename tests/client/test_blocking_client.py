@@ -94,6 +94,13 @@ def test_watch_reports_each_change(client: nacos_core.BlockingClient) -> None:
     assert list(changes) == [], "the block has ended"
 
 
+def test_callback_for_a_watch_is_refused_at_once(client: nacos_core.BlockingClient) -> None:
+    with pytest.raises(TypeError, match=r"watch\(\): too many positional arguments. Use its result in a `with` block"):
+        client.config.watch("a", print)
+    with pytest.raises(TypeError, match=r"subscribe\(\): got an unexpected keyword argument 'on_change'"):
+        client.naming.subscribe("orders", on_change=print)
+
+
 def test_services_are_subscribed_and_watched(client: nacos_core.BlockingClient) -> None:
     with client.naming.subscribe("orders") as states, client.naming.watch("ord*") as names:
         assert (next(states).hosts, next(names)) == ((), frozenset())

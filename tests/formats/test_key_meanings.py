@@ -70,6 +70,10 @@ def test_reader_gets_the_intended_value_and_type(format, old, text, meant, codes
         ("properties", "\u3000pool=5", ("pool", "6"), "\u3000pool=5\npool=6", ["similar-key"]),
         ("properties", "db.min-idle=1", ("db.MIN_IDLE", "7"), "db.min-idle=7", ["other-spelling?"]),
         ("yaml", "a-b: 1\naB: 2", ("aB", "3"), "a-b: 1\naB: 3", ["two-spellings"]),
+        ("env", "DB__POOL=5\n", ("db.pool", "6"), "DB__POOL=5\ndb.pool=6\n", ["similar-key"]),
+        ("env", "DB_POOL=5\n", ("db.pool", "6"), "DB_POOL=5\ndb.pool=6\n", ["similar-key"]),
+        ("toml", "db.pool = 5\n", ("DB__POOL", "6"), "db.pool = 5\nDB__POOL = 6\n", ["similar-key"]),
+        ("env", "DB__POOL=5\n", ("DB__PORT", "6"), "DB__POOL=5\nDB__PORT=6\n", []),
         ("properties", "m[a-b]=1", ("m[aB]", "2"), "m[a-b]=1\nm[aB]=2", ["similar-key"]),
         (
             "properties",
@@ -170,6 +174,8 @@ def test_whole_list_keeps_the_comments_of_its_items():
     assert edit("yaml", text, ("l", '["a", "c"]')).content.stored.content == "l:\n- a # x\n- c # y\n"
     with pytest.raises(Uncertain, match="comment"):
         edit("yaml", text, ("l", '["b", "a"]'))
+    with pytest.raises(Uncertain, match="comment, which would be lost: add and remove single items"):
+        edit("yaml", text, ("l", '["c"]'))
 
 
 def test_references_among_items_stay():

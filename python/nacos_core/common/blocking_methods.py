@@ -164,7 +164,7 @@ def blocking_block(
 ) -> Callable[Concatenate[Part[Target], Parameters], AbstractContextManager[Result]]:
     """Do the same for a method that returns an asynchronous context manager. An error of the block takes precedence."""
 
-    @wraps(method)
+    @_in_place_of(method)
     @contextmanager
     def block(part: Part[Target], /, *arguments: Any, **named: Any) -> Iterator[Result]:
         loop, target = part._find()
@@ -192,7 +192,7 @@ def blocking_iterator(
 ) -> Callable[Concatenate[Part[Target], Parameters], AbstractContextManager[Changes[State]]]:
     """Do the same for a method that returns an asynchronous context manager with an iterator."""
 
-    @wraps(method)
+    @_in_place_of(method)
     @contextmanager
     def iterate(part: Part[Target], /, *arguments: Any, **named: Any) -> Iterator[Changes[State]]:
         loop, target = part._find()
@@ -218,6 +218,27 @@ def blocking_iterator(
         return_annotation=AbstractContextManager[Changes[state]]  # type: ignore[valid-type]
     )
     return iterate
+
+
+def _in_place_of(method: Callable[..., object]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
+    """Work like ``wraps``, and refuse unknown arguments at the call.
+
+    A context manager sees its arguments only at ``with``. So a callback, which other clients take, would be ignored.
+    """
+    expected = signature(method)
+
+    def decorate(make_manager: Callable[..., Result]) -> Callable[..., Result]:
+        @wraps(method)
+        def call(part: object, /, *arguments: Any, **named: Any) -> Result:
+            try:
+                expected.bind_partial(part, *arguments, **named)
+            except TypeError as error:
+                raise TypeError(f"{method.__name__}(): {error}. Use its result in a `with` block") from None
+            return make_manager(part, *arguments, **named)
+
+        return call
+
+    return decorate
 
 
 async def _enter(manager: AbstractAsyncContextManager[Result]) -> Result:

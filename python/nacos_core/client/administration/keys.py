@@ -283,7 +283,8 @@ def _spell(key: str, value: object, spelling: Spelling) -> tuple[str, Spelling]:
         return json.dumps(value, ensure_ascii=False, allow_nan=False), "json"
     except (TypeError, ValueError):
         kinds = "a text, a finite number, a boolean, or a list of such values"
-        raise SettingsError(f"the value of {key} must be {kinds}, got a {type(value).__name__}") from None
+        given = value if isinstance(value, float) else f"a {type(value).__name__}"
+        raise SettingsError(f"the value of {key} must be {kinds}, got {given}") from None
 
 
 class BlockingKeys(FoundPart[Keys]):

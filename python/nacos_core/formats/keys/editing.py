@@ -204,7 +204,8 @@ class _Editor:
     def _check_replaced(self, edit: KeyEdit, old: Setting[Any], new: Setting[Any]) -> None:
         _check_free(old)
         if old.comments:
-            raise Uncertain(f"{old.key}: its value contains a comment, which would be lost")
+            remedy = "add and remove single items, or edit the text" if old.type == "list" else "edit the text instead"
+            raise Uncertain(f"{old.key}: its value contains a comment, which would be lost: {remedy}")
         if self.content.has_reference(old):
             raise Uncertain(f"{old.key}: {HAS_REFERENCE}")
         is_level = old.type == "boolean" and bool(split_logger(old.name)[1])  # `OFF`

@@ -17,14 +17,19 @@ def find_similar(name: str, settings: Collection[Setting[Any]]) -> str:
     """Return the key of a setting with a similar name, or an empty text."""
     if any(each.name == name for each in settings):  # the same key for other profiles
         return ""
-    keys = {relax(each.name).strip(): each.key for each in settings}
-    similar = _find_similar(relax(name), list(keys))
+    keys = {_unify(each.name).strip(): each.key for each in settings}
+    similar = _find_similar(_unify(name), list(keys))
     return similar and keys[similar]
+
+
+def _unify(name: str) -> str:
+    """Return a name without its spelling. Readers of env files take ``DB__POOL`` for ``db.pool``."""
+    return relax(name.replace("__", "."))
 
 
 def _find_similar(name: str, others: list[str]) -> str:
     """Return a name that this one may be a mistake for: the same with other sections, or with one word misspelled."""
-    if same := next((each for each in others if each == name or _is_end_of(name, each) or _is_end_of(each, name)), ""):
+    if same := next((each for each in others if _is_same(name, each)), ""):
         return same
     words = name.split(".")
     for other in others[:_COMPARED_COUNT_MAX]:
@@ -35,6 +40,10 @@ def _find_similar(name: str, others: list[str]) -> str:
         if len(differing) == 1 and _is_misspelling(*differing[0]):
             return other
     return ""
+
+
+def _is_same(name: str, other: str) -> bool:
+    return name.replace(".", "") == other.replace(".", "") or _is_end_of(name, other) or _is_end_of(other, name)
 
 
 def _is_end_of(short: str, long: str) -> bool:
