@@ -33,10 +33,10 @@ def interfere(monkeypatch, write, times=1):
     """Let another writer act after the edit of a content, and before its publication."""
     edit_keys, numbers = local_keys.edit_keys, iter(range(times))
 
-    def edit_and_write(*arguments):
+    def edit_and_write(*arguments, **options):
         if (number := next(numbers, None)) is not None:
             write(number)
-        return edit_keys(*arguments)
+        return edit_keys(*arguments, **options)
 
     monkeypatch.setattr(local_keys, "edit_keys", edit_and_write)
 
