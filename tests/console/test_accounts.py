@@ -124,6 +124,8 @@ def test_audit_log_shows_changes_and_filters_them(
     page.get_by_label("Object").fill(user)
     expect(page.get_by_role("cell", name=f"User {user}", exact=True)).to_be_visible()
     expect(page.get_by_role("cell", name="Create user")).to_have_count(1)
+    actions = page.get_by_label("Action").locator("option").all_inner_texts()
+    assert len(set(actions)) == len(actions) > 50
     assert accessibility_errors(page) == []
     page.get_by_label("Object").fill("no such object")
     expect(page.get_by_text("No change matches")).to_be_visible()

@@ -37,6 +37,25 @@ def names(page: Page) -> list[str]:
     return page.locator("[role=cell] a").all_inner_texts()
 
 
+def test_tab_passes_the_editor_until_somebody_works_in_it(node: NodeProcess, open_view: OpenView) -> None:
+    publish(node, namespace := phrases.unique("tab"), "orders.yaml")
+    page = open_view(f"config?namespace={namespace}&group=G&name=orders.yaml")
+    editor = page.get_by_role("textbox", name="Content")
+    editor.focus()
+    page.keyboard.press("Tab")
+    expect(editor).not_to_be_focused()
+    page.keyboard.press("Shift+Tab")
+    expect(editor).to_be_focused()
+    assert editor.text_content() == "port: 1"
+    for indented, work in ((2, editor.click), (4, lambda: (editor.blur(), editor.press("End")))):
+        work()
+        page.keyboard.press("Tab")
+        assert editor.text_content() == " " * indented + "port: 1"
+    page.keyboard.press("Escape")
+    page.keyboard.press("Tab")
+    expect(editor).not_to_be_focused()
+
+
 def test_list_is_filtered_and_the_address_keeps_the_filter(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("list")
     for name, content in (("orders.yaml", "port: 1"), ("mail.yaml", "host: x-ray")):

@@ -155,6 +155,12 @@ export interface EditorProps {
   extension?: Extension | undefined;
 }
 
+/** Tab indents only after a click or another key, so that tabbing through a page neither stops here nor changes the text. */
+const passingTab = EditorView.domEventHandlers({
+  focus: (_event, view) => view.setTabFocusMode(Number.MAX_SAFE_INTEGER),
+  click: (_event, view) => view.setTabFocusMode(false),
+});
+
 /** An editor that fills its parent. */
 export function Editor({ label, initialValue, type, onChange, isReadOnly = false, isTemplate = false, extension }: EditorProps) {
   const host = useRef<HTMLDivElement>(null);
@@ -179,6 +185,7 @@ export function Editor({ label, initialValue, type, onChange, isReadOnly = false
         search({ top: true }),
         lintGutter(),
         keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap, ...foldKeymap, indentWithTab]),
+        passingTab,
         EditorView.updateListener.of((update) => {
           if (update.docChanged) latest.current?.(textOf(update.state, lineBreak));
         }),

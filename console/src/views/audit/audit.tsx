@@ -75,7 +75,8 @@ export default function AuditView() {
 
 /** Return the actions to choose from. A link may also filter by a part of their names, such as `config.`. */
 function actionOptions(chosen: string) {
-  const options = Object.entries(ACTIONS).map(([value, name]) => ({ value, text: t(name) }));
+  const isShared = (name: string) => Object.values(ACTIONS).filter((each) => each === name).length > 1;
+  const options = Object.entries(ACTIONS).map(([value, name]) => ({ value, text: isShared(name) ? `${t(name)} (${value})` : t(name) }));
   const isOther = chosen && !options.some((each) => each.value === chosen);
   return [{ value: "", text: t("allActions") }, ...(isOther ? [{ value: chosen, text: chosen }] : []), ...options];
 }
