@@ -18,7 +18,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, r
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
-from nacos_core.features.memory import feature
+from nacos_core.features.memory import feature, rules
 from nacos_core.features.memory.rules import Room
 from nacos_core.features.memory.tasks import transition
 from nacos_core.features.memory.tasks.admission import MemoryAdmission
@@ -285,3 +285,28 @@ def test_smallest_member_decides_also_while_it_is_down(monkeypatch: pytest.Monke
 @pytest.mark.parametrize(("memory_mib", "stored_mib"), [(80, 8), (100, 12), (128, 21), (160, 32), (256, 51)])
 def test_limit_of_a_small_member_leaves_room_for_the_program(memory_mib: int, stored_mib: int) -> None:
     assert Room(memory_mib * MIB).limit_bytes // MIB == stored_mib
+
+
+@pytest.mark.parametrize(("writes_count", "is_hurried"), [(1, False), (8, True)])
+async def test_many_writes_bring_the_next_measurement_forward(
+    node: Node, monkeypatch: pytest.MonkeyPatch, writes_count: int, is_hurried: bool
+) -> None:
+    """Eviction follows a measurement, so a flood of writes would otherwise pile up far above its limit."""
+    measured = []
+
+    async def compute_slowly(_admission: MemoryAdmission, work: Callable[[], object]) -> object:
+        await trio.sleep(1)
+        measured.append(work())
+        return measured[-1]
+
+    monkeypatch.setattr(MemoryAdmission, "_compute", compute_slowly)
+    monkeypatch.setattr(rules, "CHATTER_BYTES_MAX", 32 * 1024)
+    await apply(node, config(0, 1))
+    await trio.sleep(5)
+    assert len(measured) == 1
+    for number in range(1, 1 + writes_count):
+        await apply(node, config(number, 1))
+    await trio.sleep(10)
+    assert len(measured) == 1 + is_hurried
+    await trio.sleep(50)
+    assert len(measured) == 2

@@ -15,6 +15,10 @@ CHATTER_BYTES_MAX: Final = 32 * MIB
 """Chatter gives way above this size even if there is room, so that it slows no start and no backup."""
 _RESERVE_SHARE: Final = 4
 """The reserve is this part of the limit, and comes on top of it."""
+_RESTS_COUNT: Final = 50
+"""The pause between two measurements is this many times as long as one takes."""
+_HURRIED_RESTS_COUNT: Final = 8
+_HURRY_SHARE: Final = 4
 
 
 class Usage(NamedTuple):
@@ -37,6 +41,15 @@ class Usage(NamedTuple):
     def stored_bytes(self) -> int:
         """The data that does not give way."""
         return max(0, self.bytes_count - self.surplus_bytes)
+
+    def find_rest_seconds(self, took_seconds: float, estimated_bytes: int) -> float:
+        """Return the pause after this measurement, given the estimate of the present size.
+
+        Eviction follows a measurement, and the process keeps the memory of its peak. So many writes shorten the pause.
+        """
+        grown_bytes = estimated_bytes - self.bytes_count
+        is_hurried = grown_bytes > max(CHATTER_BYTES_MAX, self.bytes_count) // _HURRY_SHARE
+        return took_seconds * (_HURRIED_RESTS_COUNT if is_hurried else _RESTS_COUNT)
 
 
 class Room(NamedTuple):

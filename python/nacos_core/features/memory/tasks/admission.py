@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from nacos_core.system.troubles import Trouble
 
 _STEP_SECONDS: Final = 1.0
-_RESTS_COUNT: Final = 50
-"""Without need, the pause between measurements is this many times as long as one takes."""
 _LOG_WAIT_SECONDS: Final = 3.0
 """How long waiting writes wait for those before them to be applied."""
 _INLINE_BYTES: Final = MIB
@@ -75,7 +73,8 @@ class MemoryAdmission:
         self._waiting_bytes = 0
         self._wake = trio.Event()
         self._is_stopped = False
-        self._rests_until = self._logs_at = self._ages_at = float("-inf")
+        self._measured_at = self._logs_at = self._ages_at = float("-inf")
+        self._measuring_seconds = 0.0
         self._freeing: Command | None = None
         """The command that makes room for the waiting writes, and so must pass them."""
 
@@ -131,11 +130,16 @@ class MemoryAdmission:
                 self._host.process_events()
             is_starting = self._replica.has_to_apply and not self._host.context.is_serving()
             now = trio.current_time()
-            if (self._is_outdated() or now >= self._ages_at) and now >= self._rests_until and not is_starting:
+            if (self._is_outdated() or now >= self._ages_at) and self._has_rested(now) and not is_starting:
                 await self._tidy()
             await self.limits.exchange()
             with trio.move_on_after(_STEP_SECONDS):
                 await self._wake.wait()
+
+    def _has_rested(self, now: float) -> bool:
+        estimated_bytes = self._estimate() if self._replica.is_leader else 0  # only the leader evicts
+        rest_seconds = self.usage.find_rest_seconds(self._measuring_seconds, estimated_bytes)
+        return now >= self._measured_at + min(rest_seconds, _AGEING_SECONDS)
 
     def _prepare_history(self) -> None:
         if not self._reach.is_lasting:
@@ -158,8 +162,8 @@ class MemoryAdmission:
         index, applied_bytes = self._replica.last_applied, self._replica.applied_bytes
         self.usage = await self._compute(Survey(self._state, self._find_start()).measure)
         self._measured_index, self._measured_applied_bytes = index, applied_bytes
-        rest_seconds = min(_RESTS_COUNT * (trio.current_time() - began), _AGEING_SECONDS)
-        self._rests_until = trio.current_time() + rest_seconds
+        self._measured_at = trio.current_time()
+        self._measuring_seconds = self._measured_at - began
         for each in self.troubles():
             if each not in known:
                 limit_bytes = self.limits.room.limit_bytes
