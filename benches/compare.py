@@ -41,9 +41,11 @@ if TYPE_CHECKING:
 CHECKOUT = Path(__file__).resolve().parent.parent
 SETTLE_SECONDS = 12.0  # after its start, r-nacos needs several seconds until reads return written data
 START_TRIES_COUNT = 4
-RUN_TIMEOUT_SECONDS = 120
+RUN_TIMEOUT_SECONDS = 220
 CONNECTIONS_HELD = 2_000
 INSTANCES_HELD = 50_000
+WRITES_PER_SECOND, WRITING_SECONDS = 3_000, 100
+"""A rate that both servers keep. The loads run at full speed, so there the faster server stores more."""
 
 
 Row = TypeVar("Row", LoadRow, PushRow)
@@ -240,7 +242,23 @@ def start_and_memory(servers: tuple[Server, Server], options: Options) -> list[F
         each = [hold(server, options, "grpc-hold-instances", INSTANCES_HELD) for server in servers]
     title = f"memory per ephemeral instance with two metadata entries ({INSTANCES_HELD:,})"
     figures.append(Figure(title, "KiB", 1.0, *report.scaled(each, 1 << 10)))
-    return figures
+    return [*figures, equal_writes_figure(servers, options)]
+
+
+def equal_writes_figure(servers: tuple[Server, Server], options: Options) -> Figure:
+    """Measure the memory after both servers have taken the same publications."""
+    progress("memory: equal writes")
+    steady, found = replace(options, seconds=WRITING_SECONDS, warm_up_seconds=0), []
+    with running(servers, options.settle_seconds):
+        for server in servers:
+            run = one_run(server, steady, ("http-config-publish", "--rate", str(WRITES_PER_SECOND)))
+            is_equal = run.rate_reached and not run.errors_count
+            if not is_equal:
+                progress(f"{server.name} has not taken all publications: {run.error or 'it fell behind'}")
+            time.sleep(2)
+            found.append(server.rss_bytes() if is_equal else None)
+    title = f"memory after {WRITES_PER_SECOND * WRITING_SECONDS:,} publications of 1 KB"
+    return Figure(title, "MiB", None, *report.scaled(found, 1 << 20))
 
 
 def ready_figure(servers: tuple[Server, Server], options: Options) -> Figure:
