@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import secrets
 import ssl
 import subprocess
@@ -40,6 +41,12 @@ class Security:
         self._certificates = cluster.folder / "certificates" if has_tls else None
         self._admin_password, self._user_password = ADMINISTRATOR_PASSWORD, secrets.token_hex(12)
         self._logged_in_at = -inf
+
+    def without_tls(self) -> Security:
+        """Return the same passwords for clients that use no TLS, at members where it is optional."""
+        plain = copy.copy(self)
+        plain._certificates = None
+        return plain
 
     def prepare_members(self) -> None:
         """Give the members their options. Call this before their first start."""

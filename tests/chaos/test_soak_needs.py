@@ -2,7 +2,7 @@
 
 import pytest
 
-from chaos.soak.needs import CEILINGS, RISES_MAX, Sample, find_growing
+from chaos.soak.needs import CEILINGS, RISES_MAX, Sample, find_growing, judge_replacement
 
 LEVEL = Sample(*[10] * len(Sample._fields))
 
@@ -29,3 +29,16 @@ def test_bounded_need_has_levelled_off(value_at):
 def test_file_may_grow_only_to_its_limit(name):
     assert find_growing(make_samples(name, lambda minute: minute)) == []
     assert find_growing(make_samples(name, lambda minute: 2 * minute)) == [name]
+
+
+@pytest.mark.parametrize(
+    ("rise_at", "fault"),
+    [
+        (lambda burst: min(burst, 28) * 1.2, ""),
+        (lambda burst: burst / 2, "memory still rises"),
+        (lambda burst: min(burst, 28) * 2, "records need 56.0 MiB"),
+    ],
+)
+def test_rise_by_records_must_end_within_its_bound(rise_at, fault):
+    found = judge_replacement(87, [87 + rise_at(burst) for burst in range(60)])
+    assert (found.startswith(fault), bool(found)) == (True, bool(fault))

@@ -183,7 +183,7 @@ class Site:
         secret = f"secret-{self.chance.getrandbits(64)}"
         done(set_value(self.user(), "db.password", secret, namespaceId="test", secret="true"))
         self.chatter(self.size.chatter_count)
-        _for_each(partial(self._replace_pod, self.user("programs")), range(self.size.pods_count))
+        self.replace_pods(self.size.pods_count)
 
     def change(self, place: Place, content: str | None) -> None:
         """Let a team publish or remove a configuration."""
@@ -202,6 +202,9 @@ class Site:
         contents = [json.dumps([*rules, {"resource": "/pay", "count": self.chance.random()}]) for _ in range(count)]
         publish = partial(self.user("programs").publish, groupName="SENTINEL_GROUP", dataId="flow-rules", type="json")
         _for_each(lambda content: done(publish(content)), contents)
+
+    def replace_pods(self, count: int) -> None:
+        _for_each(partial(self._replace_pod, self.user("programs")), range(count))
 
     def take_back_one(self, within_days: int = 30) -> None:
         """Take back a random recent deed, after the later ones of its configuration, and compare the bytes."""

@@ -26,18 +26,34 @@ def run(site: Site, names: Iterable[str], slack_s: float = 0.0) -> list[str]:
     broken = []
     for name in names:
         event = EVENTS[name]
-        site.watch_providers()
-        for _ in event(site):
-            verdict = judge(site, has_reconnections=event not in events.CHANGES, slack_s=slack_s)
-            stale = [*verdict.named, *verdict.broken]
-            if event not in _LOSING_INSTANCES:
-                lost = set().union(*(each.records.lost_providers for each in site.applications))
-                verdict.broken |= {each: "was missing in a list" for each in site.applications if each.port in lost}
-            print(line := f"{time.strftime('%X')} {name}: {verdict.describe()}", flush=True)
-            if verdict.broken:
-                broken.append(line)
-            site.start_killed()  # first, because the Rust client does not start at a dead address
-            if stale:  # the remedy; otherwise the next verdict would repeat this one
-                site.start_applications(stale)
-                site.watch_providers()
+        effects = {"has_reconnections": event not in events.CHANGES, "loses_instances": event in _LOSING_INSTANCES}
+        broken += play(site, name, event(site), slack_s, **effects)
+    return broken
+
+
+def play(
+    site: Site,
+    name: str,
+    steps: Iterator[None],
+    slack_s: float = 0.0,
+    *,
+    has_reconnections: bool,
+    loses_instances: bool = False,
+) -> list[str]:
+    """Judge after each step of one event, and restart the stale applications. Return the broken promises."""
+    broken = []
+    site.watch_providers()
+    for _ in steps:
+        verdict = judge(site, has_reconnections=has_reconnections, slack_s=slack_s)
+        stale = [*verdict.named, *verdict.broken]
+        if not loses_instances:
+            lost = set().union(*(each.records.lost_providers for each in site.applications))
+            verdict.broken |= {each: "was missing in a list" for each in site.applications if each.port in lost}
+        print(line := f"{time.strftime('%X')} {name}: {verdict.describe()}", flush=True)
+        if verdict.broken:
+            broken.append(line)
+        site.start_killed()  # first, because the Rust client does not start at a dead address
+        if stale:  # the remedy; otherwise the next verdict would repeat this one
+            site.start_applications(stale)
+            site.watch_providers()
     return broken

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 _DEPLOYER = "deployer"
 _PERSISTENT = SERVICES[-1]
+_UNCHECKED_IP = "127.0.0.2"
+"""Nothing listens at the ports of the services, and the members of a soak check the health of 127.0.0.1."""
 _NGINX = """load_module /usr/lib/nginx/modules/ngx_stream_module.so;
 daemon off; pid nginx.pid; worker_shutdown_timeout 1s; events {}
 stream { %s }
@@ -78,9 +80,9 @@ class Site:
         """Replace the instance of each service."""
         naming, port = self.deployer.naming, next(self.versions)
         for service in SERVICES:
-            _insist(naming.register, service, "127.0.0.1", port, ephemeral=service != _PERSISTENT)
+            _insist(naming.register, service, _UNCHECKED_IP, port, ephemeral=service != _PERSISTENT)
             for old in self.current.get(service, ()):
-                _insist(naming.deregister, service, "127.0.0.1", old, ephemeral=service != _PERSISTENT)
+                _insist(naming.deregister, service, _UNCHECKED_IP, old, ephemeral=service != _PERSISTENT)
             self.current[service] = frozenset([port])
 
     def change_all(self) -> None:
@@ -138,12 +140,17 @@ def _insist(write: Callable[..., object], *arguments: object, **options: object)
     write(*arguments, **options)
 
 
+def build_clients(kinds: Sequence[str]) -> dict[str, list[str]]:
+    """Return the command line of each client."""
+    need("nginx", *sorted({tool for kind in kinds for tool in KINDS[kind].toolchain}))
+    return {kind: KINDS[kind].build() for kind in kinds}
+
+
 @contextmanager
 def open_site(folder: Path, kinds: Sequence[str], copies: int, interpreter: str, *, has_auth: bool) -> Iterator[Site]:
-    """Start a site. Every second copy of an application knows only the proxy."""
-    need("nginx", *sorted({tool for kind in kinds for tool in KINDS[kind].toolchain}))
-    commands = {kind: KINDS[kind].build() for kind in kinds}
-    with ClusterProcess(folder) as cluster, ExitStack() as stack:
+    """Start the members and the applications."""
+    commands = build_clients(kinds)
+    with ClusterProcess(folder) as cluster:
         security, secret = Security(cluster, has_auth=has_auth, has_tls=False), secrets.token_hex(16)
         security.prepare_members()
         for node in cluster.nodes:
@@ -151,6 +158,16 @@ def open_site(folder: Path, kinds: Sequence[str], copies: int, interpreter: str,
             node.environment |= {"NACOS_CORE_CLUSTER_SECRET": secret}
         cluster.start()
         security.create_user()
+        with join_cluster(cluster, security, commands, copies, interpreter) as site:
+            yield site
+
+
+@contextmanager
+def join_cluster(
+    cluster: ClusterProcess, security: Security, commands: dict[str, list[str]], copies: int, interpreter: str
+) -> Iterator[Site]:
+    """Start the applications at running members. Every second copy of an application knows only the proxy."""
+    with ExitStack() as stack:
         security.create_user(_DEPLOYER)
         site = Site(cluster, security, interpreter)
         site.deployer = stack.enter_context(nacos_core.connect(cluster.members, **site.deployer_login))
@@ -158,11 +175,11 @@ def open_site(folder: Path, kinds: Sequence[str], copies: int, interpreter: str,
         site.proxy = stack.enter_context(_start_proxy(cluster, proxy_port))
         stack.callback(site.proxy.terminate)
         site.change_all()
-        for kind in kinds:
+        for kind, command in commands.items():
             for copy in range(copies):
                 servers, way = (f"127.0.0.1:{proxy_port}", "proxy") if copy % 2 else (cluster.members, "direct")
-                port, own = 7000 + len(site.applications), folder / f"{kind}-{way}{copy // 2 or ''}"
-                site.applications.append(Application(kind, commands[kind], servers, port, own))
+                port, own = 7000 + len(site.applications), cluster.folder / f"{kind}-{way}{copy // 2 or ''}"
+                site.applications.append(Application(kind, command, servers, port, own))
                 stack.callback(site.applications[-1].stop)
         site.start_applications(site.applications)
         yield site

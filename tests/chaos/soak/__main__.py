@@ -17,7 +17,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="make soak", description=__doc__)
     parser.add_argument("--minutes", type=float, default=MINUTES_DEFAULT, help="time of the watch (default: 120)")
     parser.add_argument("--seed", type=int, default=1, help="default: 1")
-    parser.add_argument("--chatter-mib", type=int, default=1, help="limit of chatter (default: 1; usually 32)")
     parser.add_argument("--before", type=Path, required=True, help="interpreter with the previous release")
     parser.add_argument("--python", type=Path, required=True, help="interpreter with the new one and its extras")
     args = parser.parse_args()
@@ -31,7 +30,7 @@ def main() -> int:
     folder = Path(tempfile.mkdtemp(prefix="nacos-soak-"))
     print(f"seed {args.seed}; logs, samples.csv and samples.svg in {folder}", flush=True)
     before, python = str(args.before.absolute()), str(args.python.absolute())
-    result = soak(folder, args.minutes * 60, args.seed, before, python, chatter_mib=args.chatter_mib)
+    result = soak(folder, args.minutes * 60, args.seed, before, python)
     print(f"\n{result.report}")
     if args.minutes < MINUTES_DEFAULT:
         print(f"slow growth may have been missed: the allowed rises are meant for {MINUTES_DEFAULT} minutes")

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.memory import find_levels, read_own_mib
+from nacos_core.features.memory.rules import CHATTER_BYTES_MAX
 from support.cluster_process import ask, is_published, publish, read
 
 if TYPE_CHECKING:
@@ -55,6 +56,9 @@ RISES_MAX = {
 """A need has a slope if it rises by more than this from each quarter of the run to the next."""
 CEILINGS = {"log_mib": 170, "audit_mib": 128}
 """These files take longer than a run to reach the limits of the manual."""
+REPLACEMENT_MIB_MAX = 1.5 * CHATTER_BYTES_MAX / MIB
+"""The manual promises the size of the versions once more. The rest is for the records that await their eviction."""
+REPLACEMENT_NOISE_MIB = 3
 
 
 def measure(node: NodeProcess, minutes: float) -> Sample:
@@ -84,8 +88,19 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
     )
 
 
-def read_history_mib(node: NodeProcess) -> float:
-    return _read_gauge(ask(node, "GET", "/metrics").text, "history_bytes") / MIB
+def judge_replacement(filled_mib: float, used_mib: Sequence[float]) -> str:
+    """Return the fault of a member's memory while records replace versions; empty if it has none.
+
+    `filled_mib` is the memory when the versions had reached their limit.
+    """
+    _, third, fourth = find_levels(used_mib)
+    if fourth - third > REPLACEMENT_NOISE_MIB:
+        return f"memory still rises when records have replaced the versions: from {third:.1f} to {fourth:.1f} MiB"
+    if fourth - filled_mib > REPLACEMENT_MIB_MAX:
+        return (
+            f"records need {fourth - filled_mib:.1f} MiB beside the versions, more than {REPLACEMENT_MIB_MAX:.0f} MiB"
+        )
+    return ""
 
 
 def find_growing(samples: Sequence[Sample]) -> list[str]:

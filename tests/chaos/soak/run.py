@@ -1,4 +1,4 @@
-"""One soak: an upgrade under traffic, then rounds of ordinary work. Only the first member is never killed."""
+"""One soak: an upgrade under traffic, then rounds of ordinary work. The first member is watched, and never killed."""
 
 from __future__ import annotations
 
@@ -8,15 +8,18 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.applications import BOUNDS_S, Applications, build_applications
+from chaos.delivery.clients import USUAL_KINDS
+from chaos.delivery.run import play
+from chaos.delivery.site import build_clients, join_cluster
 from chaos.faults import Operator
 from chaos.judge import Judge
+from chaos.memory import find_levels, read_own_mib
 from chaos.run import check_departure, check_writes
 from chaos.security import Security
 from chaos.soak import needs, traffic
 from support.changes import INSTANCE
-from support.cluster_process import wait_ready, wait_until
+from support.cluster_process import wait_ready
 from support.ordinary_site import make_cluster, start_site
-from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.reviews import User
 from support.webhook_receiver import Receiver
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from chaos.delivery.site import Site as Delivery
     from support.ordinary_site import Site
 
 ROUND_S = 20.0
@@ -32,18 +36,9 @@ ROUNDS_PER_MOVE = 3
 ROUNDS_PER_CRASH = 30
 DOWN_S = 5
 FAILED_STEPS_MAX = 20
-BURSTS_COUNT = 60
-BURST_WRITES_COUNT = 1000
-OTHER_HISTORY_MIB_MAX = 4
-WITH_CHATTER_LIMIT = """
-import sys
-from nacos_core import cli
-from nacos_core.features.memory import rules
-
-rules.CHATTER_BYTES_MAX = {mib} * rules.MIB
-sys.exit(cli.main(sys.argv[1:]))
-"""
-"""The usual program. At the usual limit, the mix of old records takes longer than a run to settle (chaos.md)."""
+CHATTER_BURSTS_COUNT, CHATTER_BURST_COUNT = 60, 1000
+POD_BURSTS_COUNT, POD_BURST_COUNT = 60, 500
+"""The records of these pods replace all versions by the middle of the load."""
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -60,8 +55,8 @@ class Result(NamedTuple):
     samples: list[needs.Sample]
 
 
-def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: str, *, chatter_mib: int) -> Result:
-    commands, judge = build_applications(), Judge(BOUNDS_S)
+def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: str) -> Result:
+    commands, judged_commands, judge = build_applications(), build_clients(USUAL_KINDS), Judge(BOUNDS_S)
     cluster = make_cluster(folder, *OPTIONS, members_count=3, python=old_python)
     security = Security(cluster, has_auth=True, has_tls=True)
     security.prepare_members()
@@ -71,16 +66,18 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
         security.create_user()
         with Applications(cluster, commands, judge, security) as applications:
             run = _Run(site, applications, judge, collector)
-            run.upgrade(new_python, WITH_CHATTER_LIMIT.format(mib=chatter_mib))
-            run.fill_history(chatter_mib)
-            run.begin_watch()
-            while run.has_time(seconds):
-                next_round_at = time.monotonic() + ROUND_S
-                security.log_in()
-                with run.step("a visit"):
-                    traffic.visit(site, security, commands, len(run.samples))
-                run.play_round()
-                time.sleep(max(0.0, next_round_at - time.monotonic()))
+            run.upgrade(new_python)
+            run.fill_history()
+            run.restart()
+            with join_cluster(cluster, security.without_tls(), judged_commands, 1, new_python) as delivery:
+                run.begin_watch()
+                while run.has_time(seconds):
+                    next_round_at = time.monotonic() + ROUND_S
+                    security.log_in()
+                    with run.step("a visit"):
+                        traffic.visit(site, security, commands, len(run.samples))
+                    run.play_round(delivery)
+                    time.sleep(max(0.0, next_round_at - time.monotonic()))
             end = applications.now()
         run.check_end(end)
     report = f"{needs.describe_levels(run.samples)}\n{judge.report(end)}"
@@ -113,7 +110,7 @@ class _Run:
     def has_time(self, seconds: float) -> bool:
         return self._applications.now() < self._began_at + seconds
 
-    def upgrade(self, python: str, program: str) -> None:
+    def upgrade(self, python: str) -> None:
         """Restart the members in turn, and switch on the features whose extras only the new installation has."""
         self._begin_fault("the upgrade")
         checked = {"serviceName": "checked", "ip": "127.0.0.1", "port": self._collector.port, "ephemeral": "false"}
@@ -121,7 +118,7 @@ class _Run:
         for node in self._cluster.nodes:
             self._site.play_day()
             node.stop()
-            node.use(python, program)
+            node.use(python)
             node.arguments += ["--dns-port", str(self._dns_ports[node]), "--console-port", str(free_ports(1)[0])]
             node.arguments += ["--otlp-endpoint", f"http://127.0.0.1:{self._collector.port}"]
             node.launch()
@@ -129,23 +126,44 @@ class _Run:
         self._site.user().do("POST", "/nacos/v3/admin/core/cluster/upgrade/finish")
         self._end_fault()
 
-    def fill_history(self, chatter_mib: int) -> None:
-        """Let a program fill the history and the log. Until then memory grows by design, which hides a leak."""
-        self._announce("the history fills")
-        for _ in range(BURSTS_COUNT):
-            self._site.chatter(BURST_WRITES_COUNT)
+    def fill_history(self) -> None:
+        """Play days of the programs' writes in minutes. Until their history is at its limit, growth hides a leak.
+
+        Versions in Rust come first, and records in Python then evict them. That order needs the most memory, because
+        neither reuses the other's.
+        """
+        self._announce("versions fill the history")
+        for _ in range(CHATTER_BURSTS_COUNT):
+            self._site.chatter(CHATTER_BURST_COUNT)
             self._check_deliveries()
-        wait_until(
-            lambda: 0 < needs.read_history_mib(self._watched) - chatter_mib < OTHER_HISTORY_MIB_MAX,
-            PATIENCE_S,
-            lambda: f"the history is not at its limit: {needs.read_history_mib(self._watched):.1f} MiB",
+        filled_mib, used_mib = read_own_mib(self._watched.process.pid), []
+        self._announce(f"records of pods replace them; memory {filled_mib:.1f} MiB")
+        for _ in range(POD_BURSTS_COUNT):
+            self._site.begin_day()
+            self._site.replace_pods(POD_BURST_COUNT)
+            self._site.receiver.received.clear()
+            self._collector.received.clear()
+            used_mib.append(read_own_mib(self._watched.process.pid))
+        self._announce(
+            f"memory in the last three quarters: {', '.join(f'{it:.1f}' for it in find_levels(used_mib))} MiB"
         )
+        if fault := needs.judge_replacement(filled_mib, used_mib):
+            self._judge.record_violation(self._applications.now(), fault)
+
+    def restart(self) -> None:
+        """Restart the members in turn. The fast load has left free memory in them, which would hide a leak."""
+        self._begin_fault("a rolling restart")
+        for node in self._cluster.nodes:
+            node.stop()
+            node.launch()
+            wait_ready(node)
+        self._end_fault()
 
     def begin_watch(self) -> None:
         self._announce("the watch begins")
         self._began_at = self._applications.now()
 
-    def play_round(self) -> None:
+    def play_round(self, delivery: Delivery) -> None:
         number = len(self.samples)
         self._site.begin_day()
         with self.step("the work of the site"):
@@ -158,10 +176,21 @@ class _Run:
         self._check_deliveries()
         self._applications.check()
         self._take_sample()
+        is_disrupted = number % ROUNDS_PER_CRASH == 1 or number % ROUNDS_PER_MOVE == 0
+        steps = self._change_all(delivery, number)
+        with self.step("the delivery to the judged applications"):
+            for broken in play(delivery, f"round {number}", steps, has_reconnections=is_disrupted):
+                self._judge.record_violation(self._applications.now(), broken)
+
+    def _change_all(self, delivery: Delivery, number: int) -> Iterator[None]:
+        """Play the disruption of this round, if it has one. Then change all that the judged applications use."""
         if number % ROUNDS_PER_CRASH == 1:
             self._crash_another_member()
         elif number % ROUNDS_PER_MOVE == 0:
             self._operator.spread_clients(shift=number // ROUNDS_PER_MOVE)
+            time.sleep(DOWN_S)  # a known fault that the move causes must show in this round
+        delivery.change_all()
+        yield
 
     def check_end(self, at: float) -> None:
         assert self._operator.recover(), "the members have not caught up"
