@@ -64,6 +64,7 @@ __all__ = [
     "LogFull",
     "LogKeyMissing",
     "LogLocked",
+    "LogLost",
     "LongPoll",
     "MemberTls",
     "Naming",
