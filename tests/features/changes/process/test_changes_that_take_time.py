@@ -203,7 +203,7 @@ def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, 
 
 
 def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
-    assert admin.run("config", "set", "app", "d=${{ pw }}").err == "", "scripts get no new output"
+    assert admin.run("config", "set", "app", "b=${{ pw }}2").err == "", "scripts get no new output"
     monkeypatch.setattr(printer.Printer, "hint", printer.Printer.note)
     published = admin.run("config", "set", "app", "c=${{ pw }}")
     assert re.fullmatch(r"[0-9a-f]{32}\n", published.out)
