@@ -313,6 +313,9 @@ class Place(msgspec.Struct, frozen=True, rename="camel"):
     namespace_id: str
     group_name: str
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
     def describe(self, asked: "Place") -> str:
         """Name the namespace, and the group unless it is the one that was asked for."""
         group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
