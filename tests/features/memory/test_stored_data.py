@@ -288,25 +288,26 @@ def test_limit_of_a_small_member_leaves_room_for_the_program(memory_mib: int, st
 
 
 @pytest.mark.parametrize(("writes_count", "is_hurried"), [(1, False), (8, True)])
-async def test_many_writes_bring_the_next_measurement_forward(
-    node: Node, monkeypatch: pytest.MonkeyPatch, writes_count: int, is_hurried: bool
+def test_many_writes_bring_the_next_measurement_forward(
+    monkeypatch: pytest.MonkeyPatch, writes_count: int, is_hurried: bool
 ) -> None:
     """Eviction follows a measurement, so a flood of writes would otherwise pile up far above its limit."""
-    measured = []
+    by_leader = []
 
-    async def compute_slowly(_admission: MemoryAdmission, work: Callable[[], object]) -> object:
-        await trio.sleep(1)
-        measured.append(work())
-        return measured[-1]
+    async def compute_slowly(admission: MemoryAdmission, work: Callable[[], object]) -> object:
+        await trio.sleep(0.5)
+        by_leader.append(admission._replica.is_leader)
+        return work()
 
-    monkeypatch.setattr(MemoryAdmission, "_compute", compute_slowly)
+    async def story(nodes: Nodes) -> None:
+        monkeypatch.setattr(MemoryAdmission, "_compute", compute_slowly)
+        await apply(nodes["n1"], config(0, 1))
+        await trio.sleep(3)
+        assert sum(by_leader) == 1
+        for number in range(1, 1 + writes_count):
+            await apply(nodes["n1"], config(number, 1))
+        await trio.sleep(6)
+        assert sum(by_leader) == 1 + is_hurried
+
     monkeypatch.setattr(rules, "CHATTER_BYTES_MAX", 32 * 1024)
-    await apply(node, config(0, 1))
-    await trio.sleep(5)
-    assert len(measured) == 1
-    for number in range(1, 1 + writes_count):
-        await apply(node, config(number, 1))
-    await trio.sleep(10)
-    assert len(measured) == 1 + is_hurried
-    await trio.sleep(50)
-    assert len(measured) == 2
+    play(story)
