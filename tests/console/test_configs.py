@@ -37,7 +37,7 @@ def names(page: Page) -> list[str]:
     return page.locator("[role=cell] a").all_inner_texts()
 
 
-def test_tab_passes_the_editor_until_somebody_works_in_it(node: NodeProcess, open_view: OpenView) -> None:
+def test_tab_indents_only_after_a_click_or_a_key(node: NodeProcess, open_view: OpenView) -> None:
     publish(node, namespace := phrases.unique("tab"), "orders.yaml")
     page = open_view(f"config?namespace={namespace}&group=G&name=orders.yaml")
     editor = page.get_by_role("textbox", name="Content")
