@@ -310,6 +310,33 @@ def test_target_outside_the_networks_is_refused(start, receiver, networks) -> No
         assert call(cluster, "GET", "/list").json["data"] == []
 
 
+def test_steady_drops_are_logged_in_one_sum_per_minute(start, receiver, monkeypatch, caplog) -> None:
+    def logged() -> list[int]:
+        return [int(each) for each in re.findall(r"dropped (\d+) events for webhook a", caplog.text)]
+
+    def overflow() -> None:
+        """Let the receiver hang while four changes arrive, of which the queue holds one."""
+        before_count = len(receiver.received)
+        receiver.may_answer.clear()
+        cluster[0].config.publish("hanging", str(before_count))
+        wait_for(cluster, receiver, before_count + 1)
+        for number in range(4):
+            cluster[0].config.publish("next", f"{before_count} {number}")
+        receiver.may_answer.set()
+        wait_for(cluster, receiver, before_count + 2)
+
+    monkeypatch.setattr(delivery, "QUEUE_COUNT_MAX", 1)
+    with start(1) as cluster:
+        add(cluster, receiver.url, events="config")
+        for _ in range(3):
+            overflow()
+        assert logged() == [3]
+        cluster.advance(seconds=60)
+        overflow()
+        assert logged() == [3, 6]
+    assert logged() == [3, 6, 3], "a node that stops names the rest"
+
+
 def test_changes_of_other_namespaces_do_not_fill_the_queue(start, receiver, monkeypatch) -> None:
     monkeypatch.setattr(delivery, "QUEUE_COUNT_MAX", 10)
     with start(1) as cluster:

@@ -7,6 +7,7 @@ not put into the log. Each of these three sources has a task, so that a failing 
 
 import logging
 import math
+from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -40,6 +41,8 @@ _CHAT_PAUSE_SECONDS: Final = 3.1
 """DingTalk and WeCom take 20 messages per minute."""
 _ALARM_SECONDS: Final = 2.0
 """A new alarm shortens the pause before a retry to this time."""
+_DROPS_SECONDS: Final = 60.0
+"""Pause between two warnings of dropped events. A full queue drops some with every request, which would flood the log."""
 _POLL_SECONDS: Final = 0.2
 _RECORD_SECONDS: Final = 1.0
 _SCAN_COUNT: Final = 200
@@ -82,6 +85,9 @@ class Delivery:
         """The stored target at the beginning of the pause. ``webhook change`` replaces it, and so ends the pause."""
         self._errors: dict[str, str] = {}
         """Why the first message of a source fails."""
+        self._drops: Counter[str] = Counter()
+        """The dropped events that no warning has named yet, by reason."""
+        self._has_drops = trio.Event()
 
     def add_unlogged(self, event: "Event") -> None:
         """Send an event that is not in the log."""
@@ -93,6 +99,7 @@ class Delivery:
         """Deliver until cancelled."""
         async with self._sender, trio.open_nursery() as nursery:
             nursery.start_soon(self._send_queue, f"u{self._host.random_bytes(8).hex()}_", self._unlogged, lambda: None)
+            nursery.start_soon(self._report_drops)
             while True:
                 if not self._is_leading:
                     self._progress = self._recorded
@@ -265,8 +272,24 @@ class Delivery:
 
     def _drop(self, count: int, reason: str) -> None:
         if count:
-            _logger.warning("dropped %d events for webhook %s: %s", count, self.target.name, reason)
+            self._drops[reason] += count
+            self._has_drops.set()
             self._progress = replace(self._progress, dropped_count=self._progress.dropped_count + count)
+
+    async def _report_drops(self) -> None:
+        """Warn of the first dropped events at once, of further ones after a pause, and of the rest at the end."""
+        try:
+            while True:
+                await self._has_drops.wait()
+                self._warn_of_drops()
+                await trio.sleep(_DROPS_SECONDS)
+        finally:
+            self._warn_of_drops()
+
+    def _warn_of_drops(self) -> None:
+        for reason, count in self._drops.items():
+            _logger.warning("dropped %d events for webhook %s: %s", count, self.target.name, reason)
+        self._drops, self._has_drops = Counter(), trio.Event()
 
 
 def _find_pause(message: _Message) -> float:
