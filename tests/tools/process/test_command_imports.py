@@ -14,6 +14,13 @@ HTTP = {"httpx2", "httpcore2", "http.client", "trio"}
 HEAVY = {*HTTP, "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "seeds", "tools.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.tools.config.edit"}
+PROGRAM = """
+import sys
+preloaded = set(sys.modules)  # `make coverage` adds sqlite3
+from nacos_core.cli import main
+main()
+print(*set(sys.modules) - preloaded, file=sys.stderr)
+"""
 
 
 @pytest.mark.parametrize(
@@ -26,10 +33,9 @@ HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_
     ids=["set", "get", "status"],
 )
 def test_command_in_a_pipe_imports_one_protocol_and_nothing_heavy(words: list[str], needed: set[str]) -> None:
-    program = "import sys; from nacos_core.cli import main; main(); print(*sys.modules, file=sys.stderr)"
     with nacos_core.testing.server() as server:
         server.config.publish("app.yaml", "a: 1")
-        command = [sys.executable, "-c", program, *words, "--server", server.url, "--timeout", str(PATIENCE_S)]
+        command = [sys.executable, "-c", PROGRAM, *words, "--server", server.url, "--timeout", str(PATIENCE_S)]
         done = subprocess.run(command, env=clean_environment(), capture_output=True, text=True, check=True)
     assert done.stdout, done.stderr
     assert set(done.stderr.split()) & HEAVY <= needed
