@@ -84,7 +84,7 @@ class OneConfig:
         number = int(position or 1)
         events = await self._remote.configs.history(self._data_id, group=self._group, count=size, page=number)
         grays, is_own = await self._find_gray_events(number, size) if events else ({}, False)
-        if is_own and len(events) < size:
+        if (is_own or not events) and len(events) < size:  # an empty history may be an evicted one
             await effects.warn_of_gaps(self._remote, self._key)
         listed = [ListedEvent(**msgspec.structs.asdict(each), gray_name=grays.get(each.id)) for each in events]
         return Page(listed, str(number + 1) if len(events) == size else None)

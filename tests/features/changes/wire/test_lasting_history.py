@@ -86,6 +86,21 @@ def test_trouble_comes_before_the_first_loss_and_commands_say_what_is_missing(se
     assert "may be missing" in history.err
 
 
+def test_history_that_is_evicted_whole_is_not_called_complete(server, team):
+    commands = Commands(server.url, "--username", "nacos", "--password", ADMINISTRATOR_PASSWORD)
+    words = ("config", "history", "first", "--namespace", "prod", "--group", "G")
+    assert "may be missing" not in commands.run(*words).err
+    for seed in (-1, -2):
+        done(team.bob.publish(noise(seed, 200_000), dataId="first"))
+    for number in range(60):
+        if team.bob.publish(noise(number), dataId=f"large-{number}").status == 507:
+            break
+    skip_until(server, lambda: not team.admin.do("GET", f"{HISTORY}/list", **KEY | {"dataId": "first"})["pageItems"])
+    history = commands.run(*words)
+    assert "has no history" in history.err
+    assert "may be missing" in history.err
+
+
 @pytest.mark.thorough
 def test_small_edits_cost_little_and_keep_their_bytes(server, admin):
     chance = random.Random(1)
