@@ -29,6 +29,7 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.settings import OPTIONS
+from nacos_core.settings.parsers import Number
 from nacos_core.system.trouble_kinds import KINDS
 
 if TYPE_CHECKING:
@@ -155,9 +156,11 @@ def list_options() -> Iterator[str]:
         yield from ("", f"## {group.title[0].upper()}{group.title[1:]}", "")
         if group.page:
             yield from (f"See [{group.page.partition('#')[0]}]({group.page}).", "")
-        yield from ("| Option | Default | Meaning |", "|---|---|---|")
+        yield from ("| Option | Default | Range | Meaning |", "|---|---|---|---|")
         for each in options:
-            yield f"| `{each.flag}` | {each.default} | {'. '.join(filter(None, (each.meaning, each.more)))} |"
+            bounds = f"{each.parse.lowest:,} to {each.parse.highest:,}" if isinstance(each.parse, Number) else ""
+            meaning = ". ".join(filter(None, (each.meaning, each.more)))
+            yield f"| `{each.flag}` | {each.default} | {bounds} | {meaning} |"
 
 
 def list_routes() -> Iterator[str]:

@@ -77,20 +77,24 @@ def parse_words(value: object) -> str:
     return parse_text(" ".join(map(parse_text, value)) if isinstance(value, list) else value)
 
 
-def number(lowest: int, highest: int) -> Callable[[object], int]:
-    def parse(value: object) -> int:
-        wrong = ValueError(f"must be a whole number from {lowest} to {highest}")
+class Number:
+    """The parser of a whole number within bounds."""
+
+    def __init__(self, lowest: int, highest: int) -> None:
+        self.lowest, self.highest = lowest, highest
+
+    def __call__(self, value: object) -> int:
+        """Return the number."""
+        wrong = ValueError(f"must be a whole number from {self.lowest} to {self.highest}")
         if isinstance(value, bool) or not isinstance(value, str | int):
             raise wrong
         try:
             number = int(value)
         except ValueError:
             raise wrong from None
-        if not lowest <= number <= highest:
+        if not self.lowest <= number <= self.highest:
             raise wrong
         return number
-
-    return parse
 
 
 def parse_switch(value: object) -> bool:

@@ -10,7 +10,7 @@ from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THR
 from nacos_core.common.strictness import Strictness
 from nacos_core.settings import parsers
 from nacos_core.settings.declaration import Group, collect
-from nacos_core.settings.parsers import Auth, OneOf, address, number
+from nacos_core.settings.parsers import Auth, Number, OneOf, address
 
 _SERVER: Final = Group("server")
 _SECURITY: Final = Group("security")
@@ -39,7 +39,7 @@ class Settings:
     )
     port: int | None = _SERVER.option(
         8848,
-        number(0, parsers.PORT_MAX),
+        Number(0, parsers.PORT_MAX),
         "PORT",
         "HTTP port; gRPC uses this port + 1000; 0 picks a free pair",
         is_common=True,
@@ -65,11 +65,11 @@ class Settings:
     )
     threads: int = _SERVER.option(
         1,
-        number(1, THREADS_COUNT_MAX),
+        Number(1, THREADS_COUNT_MAX),
         "N",
         "threads that serve clients",
         shown="CPUs, at most 8",
-        more="Up to 15. With 1, the main thread serves them",
+        more="With 1, the main thread serves them",
     )
     console: bool = _SERVER.option(True, parsers.parse_switch, "on|off", "serve the web console")
     ai: bool = _SERVER.option(
@@ -85,7 +85,7 @@ class Settings:
     )
     dns_port: int | None = _SERVER.option(
         None,
-        number(0, 65_535),
+        Number(0, 65_535),
         "PORT",
         "port for DNS queries; 0 picks a free port",
         more="It needs `nacos-core[dns]`. Without it, DNS is off",
@@ -122,15 +122,15 @@ class Settings:
     )
     session_seconds: int = _SECURITY.option(
         limits.SESSION_SECONDS,
-        number(60, 86_400),
+        Number(60, 86_400),
         "SECONDS",
         "life of a login",
         more="Clients renew theirs by themselves",
     )
-    password_min_length: int = _SECURITY.option(1, number(1, 24), "COUNT", "minimum length of new passwords")
+    password_min_length: int = _SECURITY.option(1, Number(1, 24), "COUNT", "minimum length of new passwords")
     console_port: int | None = _SECURITY.option(
         None,
-        number(1, 65_535),
+        Number(1, 65_535),
         "PORT",
         "further port for people, without the routes of applications",
         more="See [access.md](access.md#the-port-of-the-console)",
@@ -200,7 +200,7 @@ class Settings:
         False, parsers.parse_switch, "", "join as a member of a new site, which follows without a vote"
     )
     standby_lag_seconds: int = _CLUSTER.option(
-        10, number(1, 86_400), "SECONDS", "lag of the standby site from which it is a trouble"
+        10, Number(1, 86_400), "SECONDS", "lag of the standby site from which it is a trouble"
     )
     advertise: str | None = _CLUSTER.option(
         None,
@@ -232,7 +232,7 @@ class Settings:
         shown="1d",
     )
     peer_port: int | None = _CLUSTER.option(
-        None, number(1, 65_535), "PORT", "port for connections of other members", shown="HTTP port + 1001"
+        None, Number(1, 65_535), "PORT", "port for connections of other members", shown="HTTP port + 1001"
     )
     cluster_tls: str = _CLUSTER.option(
         "optional",
@@ -243,13 +243,19 @@ class Settings:
     )
     election_timeout_ms: int = _CLUSTER.option(
         500,
-        number(10, 60_000),
+        Number(10, 60_000),
         "MS",
         "minimum time without a leader before an election",
         more="The maximum is twice that. Members wait longer on machines that stall, and not at all when the "
         "leader's process ends",
     )
-    heartbeat_ms: int = _CLUSTER.option(50, number(1, 30_000), "MS", "interval between heartbeats of the leader")
+    heartbeat_ms: int = _CLUSTER.option(
+        50,
+        Number(1, 30_000),
+        "MS",
+        "interval between heartbeats of the leader",
+        more="At most half of the election timeout",
+    )
     self_heal: bool = _CLUSTER.option(
         True,
         parsers.parse_switch,
@@ -259,35 +265,35 @@ class Settings:
     )
     distro_connection_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_CONNECTION_GRACE_SECONDS * 1000),
-        number(0, 3_600_000),
+        Number(0, 3_600_000),
         "MS",
         "remove instances registered over gRPC this long after their node has failed or redirected their client",
         more="They stay twice as long if the node falls silent, because its clients must first notice that",
     )
     distro_address_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_ADDRESS_GRACE_SECONDS * 1000),
-        number(0, 3_600_000),
+        Number(0, 3_600_000),
         "MS",
         "time allowed without beats after another node has taken over an instance registered over HTTP",
     )
     distro_site_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_SITE_GRACE_SECONDS * 1000),
-        number(0, 86_400_000),
+        Number(0, 86_400_000),
         "MS",
         "remove the instances of the other site after it has been unreachable for this long",
         more="Until then, clients get them only for services in which no other instance serves",
     )
     distro_load_timeout_ms: int = _CLUSTER.option(
         round(limits.DISTRO_LOAD_SECONDS * 1000),
-        number(0, 3_600_000),
+        Number(0, 3_600_000),
         "MS",
         "start serving after this time even if the other members are silent and cannot supply the instances",
     )
 
     request_limit_address: int = _REQUESTS.option(
-        0, number(0, 10**9), "N", "requests per second from one address; 0: no limit"
+        0, Number(0, 10**9), "N", "requests per second from one address; 0: no limit"
     )
-    request_limit_user: int = _REQUESTS.option(0, number(0, 10**9), "N", "requests per second of one user; 0: no limit")
+    request_limit_user: int = _REQUESTS.option(0, Number(0, 10**9), "N", "requests per second of one user; 0: no limit")
     request_limit_mode: str = _REQUESTS.option(
         "enforce",
         OneOf(("enforce", "report")),
@@ -309,7 +315,7 @@ class Settings:
         "text or json: one JSON object for each log record",
         is_common=True,
     )
-    slow_request_ms: int = _LOGS.option(1000, number(0, 3_600_000), "MS", "log requests that take longer; 0 logs none")
+    slow_request_ms: int = _LOGS.option(1000, Number(0, 3_600_000), "MS", "log requests that take longer; 0 logs none")
     otlp_endpoint: str = _LOGS.option(
         "",
         parsers.parse_url,
@@ -329,7 +335,7 @@ class Settings:
     backup_folder: Path | None = _BACKUPS.option(
         None, parsers.parse_path, "DIR", "folder for these backups; only the leader writes them", is_common=True
     )
-    backup_keep: int = _BACKUPS.option(24, number(1, 100_000), "COUNT", "number of these backups to keep")
+    backup_keep: int = _BACKUPS.option(24, Number(1, 100_000), "COUNT", "number of these backups to keep")
 
     config_validation: Strictness = _CONFIGS.option(
         Strictness.OFF,
@@ -340,14 +346,14 @@ class Settings:
     )
     config_history_days: int = _CONFIGS.option(
         limits.HISTORY_DAYS,
-        number(1, 36_500),
+        Number(1, 36_500),
         "DAYS",
         "retention of configuration history, changes and the audit log",
         more="The leader's value applies",
     )
     config_history_count: int = _CONFIGS.option(
         HISTORY_KEEP_COUNT,
-        number(1, HISTORY_EVENTS_PER_KEY_MAX),
+        Number(1, HISTORY_EVENTS_PER_KEY_MAX),
         "COUNT",
         "events per configuration that do not expire with age, at most 100",
         more="They are evicted when the memory is short",
@@ -361,47 +367,47 @@ class Settings:
     )
     config_quota_cluster: int = _CONFIGS.option(
         limits.QUOTA_CLUSTER_COUNT,
-        number(1, limits.QUOTA_COUNT_MAX),
+        Number(1, limits.QUOTA_COUNT_MAX),
         "COUNT",
         "maximum number of configurations in all namespaces together",
     )
     config_quota_namespace: int = _CONFIGS.option(
         limits.QUOTA_NAMESPACE_COUNT,
-        number(1, limits.QUOTA_COUNT_MAX),
+        Number(1, limits.QUOTA_COUNT_MAX),
         "COUNT",
         "maximum number of configurations in a namespace without its own quota",
     )
     config_quota_bytes: int = _CONFIGS.option(
         limits.QUOTA_CONTENT_BYTES,
-        number(1, limits.QUOTA_COUNT_MAX),
+        Number(1, limits.QUOTA_COUNT_MAX),
         "BYTES",
         "maximum size of a configuration, unless its namespace or group has its own limit",
     )
 
     push_merge_ms: int = _SERVICES.option(
         100,
-        number(0, 60_000),
+        Number(0, 60_000),
         "MS",
         "merge changes of a service within this time into one push",
         more="It is longer under load ([load.md](load.md#pushes))",
     )
     empty_service_ms: int = _SERVICES.option(
         limits.EMPTY_SERVICE_UNCHANGED_MS,
-        number(1000, 86_400_000),
+        Number(1000, 86_400_000),
         "MS",
         "remove a service that has had no instances for this time",
         more="Services that were created explicitly stay",
     )
     metadata_max_length: int = _SERVICES.option(
         65_536,
-        number(1024, limits.METADATA_CHARACTERS_MAX),
+        Number(1024, limits.METADATA_CHARACTERS_MAX),
         "COUNT",
         "characters in the metadata of a registration",
         more="Dubbo lists all methods of an interface there. Give all members the same value",
     )
     list_max_bytes: int = _SERVICES.option(
         10 * 1024 * 1024,
-        number(64 * 1024, 32 * 1024 * 1024),
+        Number(64 * 1024, 32 * 1024 * 1024),
         "BYTES",
         "largest instance list that gRPC clients get",
         more="Raise it only if all clients accept more ([limits.md](limits.md#large-instance-lists))",
