@@ -49,7 +49,7 @@ def check_folder(folder: Path) -> None:
     except OSError as error:
         raise RestorationFailed(f"cannot use {folder} as a data folder: {error.strerror}") from None
     if found:
-        text = f"{folder} is not empty, it contains {found[0]}: nothing was restored. Give a new folder"
+        text = f"{folder} is not empty, it contains {found[0]}: nothing was restored. Give a new folder, or --replace"
         raise RestorationFailed(text)
 
 
