@@ -63,7 +63,9 @@ def find_place(metric: Metric) -> tuple[str, int]:
         for position, pattern in enumerate(patterns.split()):
             if matches(metric.name, pattern):
                 return heading, position
-    raise LookupError(f"the metric {metric.name} has no heading: add it to SECTIONS")
+    raise LookupError(
+        f"the metric {metric.name} has no heading: add it to SECTIONS in docs/scripts/reference/metrics.py"
+    )
 
 
 def list_monitor_values() -> Iterator[str]:

@@ -42,7 +42,7 @@ _CHAT_PAUSE_SECONDS: Final = 3.1
 _ALARM_SECONDS: Final = 2.0
 """A new alarm shortens the pause before a retry to this time."""
 _DROPS_SECONDS: Final = 60.0
-"""Pause between two warnings of dropped events. A full queue drops some with every request, which would flood the log."""
+"""Pause between two warnings of dropped events, because a full queue drops some with every request."""
 _POLL_SECONDS: Final = 0.2
 _RECORD_SECONDS: Final = 1.0
 _SCAN_COUNT: Final = 200
