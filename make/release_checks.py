@@ -35,7 +35,11 @@ CHECKS: Final = (
     Check("soak", "make soak SOAKED_WHEEL=$(echo dist/*manylinux*_$(uname -m).whl)", after="packages"),
     Check("kubernetes", "make test-kubernetes ARGS='--image-profile release'"),
     Check("durability", "make test-durability"),
-    Check("windows", "make test-windows test-windows-node"),
+    Check(
+        "windows",
+        'make test-windows && make test-windows-node ARGS="--wheel $(echo dist/*win_amd64.whl)"',
+        after="packages",
+    ),
     Check("arm64", "make test-arm64", after="packages"),
     Check("nacos", 'env -u NACOS_TEST_PASSWORD make test-nacos NACOS="$NACOS_OPEN"', ("NACOS_OPEN",)),
     Check("nacos-locked", 'make test-nacos NACOS="$NACOS_LOCKED"', ("NACOS_LOCKED", "NACOS_TEST_PASSWORD")),

@@ -2,6 +2,7 @@
 
 import pytest
 
+ACKNOWLEDGE_WITHOUT_DELAY = {"test_first_part_of_a_request_is_acknowledged_at_once"}
 EXPECT_PATHS_OF_UNIX = {
     "test_all_mistakes_of_a_seed_folder_are_listed",
     "test_missing_seed_folder_and_files_are_refused",
@@ -17,7 +18,7 @@ LOWER_THE_LIMIT_OF_PROCESSOR_TIME = {
     "test_work_beyond_the_limits_is_refused_and_the_next_request_is_served",
 }
 POLL_FOR_A_HANG_UP = {"test_one_administrator_stays_and_a_new_password_enables_nacos"}
-NAMES = EXPECT_PATHS_OF_UNIX | FORK | LOWER_THE_LIMIT_OF_PROCESSOR_TIME | POLL_FOR_A_HANG_UP
+NAMES = ACKNOWLEDGE_WITHOUT_DELAY | EXPECT_PATHS_OF_UNIX | FORK | LOWER_THE_LIMIT_OF_PROCESSOR_TIME | POLL_FOR_A_HANG_UP
 
 
 @pytest.hookimpl
