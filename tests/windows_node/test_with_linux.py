@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 from dataclasses import dataclass
 from itertools import permutations
 from typing import TYPE_CHECKING
@@ -44,8 +45,11 @@ class System:
 
     def run(self, *arguments: object) -> None:
         command = [*self.command, *map(str, arguments)]
-        done = subprocess.run(command, env=self.environment, input=b"", capture_output=True, check=False)
-        assert done.returncode == 0, done.stderr
+        # No pipe: the command may start Wine's desktop, which inherits its output and runs as long as any node.
+        with tempfile.TemporaryFile() as output:
+            done = subprocess.run(command, env=self.environment, input=b"", stdout=output, stderr=output, check=False)
+            output.seek(0)
+            assert done.returncode == 0, output.read()
 
     def create_key(self, folder: Path) -> list[str]:
         """Return the options that name a new key."""
