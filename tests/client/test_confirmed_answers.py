@@ -66,6 +66,7 @@ def test_reads_pass_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path
     assert zipfile.ZipFile(archive).read("DEFAULT_GROUP/app.yaml").decode() == NEW
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("write", ["apply", "key"])
 def test_write_passes_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path, write: str) -> None:
     words = {"apply": ("apply", folder), "key": ("key", "set", "app.yaml", "pool", "5")}
@@ -115,6 +116,7 @@ def test_write_without_a_leader_never_says_unchanged(cluster: Cluster, folder: P
         assert (printed.code, printed.out, "no leader" in printed.err) == (1, "", True), (words, printed)
 
 
+@pytest.mark.thorough
 def test_member_that_has_not_noticed_its_loss_confirms_nothing(cluster: Cluster) -> None:
     cluster.heal()
     last = cluster.leader()

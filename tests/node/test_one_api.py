@@ -197,6 +197,7 @@ def test_error_of_a_cluster_names_its_argument():
         pass
 
 
+@pytest.mark.thorough
 def test_cluster_outlasts_the_loss_of_each_leader():
     with nacos_core.open_cluster() as cluster, cluster.client(request_timeout_seconds=PATIENCE_S) as client:
         for number in range(4):

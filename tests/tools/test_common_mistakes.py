@@ -94,6 +94,7 @@ def test_doctor_judges_the_namespace(server):
     }
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     "line",
     [
@@ -129,6 +130,7 @@ def test_apply_asks_before_it_creates_a_namespace(server, tmp_path):
     assert type_in("config apply .", "y\n").code == 0
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     ("old", "new", "asks", "warns"),
     [
@@ -177,6 +179,7 @@ def test_matching_lines_keep_their_numbers_after_a_long_secret():
     assert lines[2].text == f"...{'x' * 50}old{'y' * 147}..."
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("line", "hint"),
     [

@@ -95,6 +95,7 @@ def test_get_followed_by_set_changes_no_byte(server):
     assert server.config.get("a.yaml").text == AWKWARD
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("words", "answer", "line"),
     [
@@ -146,6 +147,7 @@ def test_value_from_stdin_is_not_printed_under_a_misspelled_key(server):
     assert (done.code, "Hunter2x" in done.out + done.err, "is not masked" in done.err) == (0, False, True)
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("options", ["", "--json", "--dry-run", "--dry-run --json"])
 @pytest.mark.parametrize("source", ["-", "--file secret"])
 @pytest.mark.parametrize("value", ["Hunter2x", "mysql://Hunter2x:Xk29fjq81z@db/shop"])

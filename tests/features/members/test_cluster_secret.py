@@ -108,6 +108,7 @@ def test_overlap_warns_ends_and_can_be_extended():
     play(story)
 
 
+@pytest.mark.thorough
 def test_members_with_another_secret_name_it_and_keep_all_instances():
     async def story(nodes):
         await register(nodes, *NAMES)

@@ -92,6 +92,7 @@ def test_listener_is_reminded_until_it_reports(site):
     assert site.hear(client, 10) == site.named() == []
 
 
+@pytest.mark.thorough
 def test_reminders_slow_down_and_end_and_the_client_is_named(site):
     listen(client := site.connect(JAVA), a="old", b="old")
     site.publish("a")

@@ -99,7 +99,7 @@ def list_writes(manner):
     return [(name, write) for name, write in WRITES.items() if manner in write.manners]
 
 
-@pytest.mark.sweep(4)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("manner", ["now", "later", "steps", "review"])
 @pytest.mark.parametrize("kind", [each for each in OPEN_CHANGES if each != "gray release"])
 def test_answer_names_the_later_fate_of_an_open_change(server, site, kind, manner):
@@ -125,7 +125,7 @@ def test_answer_names_the_later_fate_of_an_open_change(server, site, kind, manne
         assert [name for name, each in sure.items() if find_end(site, each) != "done"] == []
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("manner", ["now", "later", "steps", "review"])
 def test_answer_names_the_gray_release_that_hides_or_ends(site, manner):
     for number, (name, write) in enumerate(list_writes(manner)):
@@ -140,6 +140,7 @@ def test_answer_names_the_gray_release_that_hides_or_ends(site, manner):
             assert (name, effect) == (name, expected)
 
 
+@pytest.mark.thorough
 def test_table_has_every_endpoint_that_writes_a_version(site, monkeypatch):
     handled, handle = set(), Operation.handle
 

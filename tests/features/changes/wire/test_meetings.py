@@ -101,6 +101,7 @@ def test_key_that_is_set_back_names_the_rollout_and_its_abort(server, client):
     assert client.changes.get(rollout).change.is_open
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("answer", "is_aborted"), [("y\n", True), ("\n", False)])
 @pytest.mark.parametrize("line", [f"config key set {NAME} pool 5", "value set host db1"])
 def test_terminal_offers_to_abort_the_rollout(server, client, line, answer, is_aborted):
@@ -113,6 +114,7 @@ def test_terminal_offers_to_abort_the_rollout(server, client, line, answer, is_a
     assert (state_of(client, rollout) == "aborted") == is_aborted
 
 
+@pytest.mark.thorough
 def test_dry_run_offers_no_abort(server, client):
     rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
     printed = type_in(f"config key set {NAME} pool 5 --dry-run --server {server.url}", "y\n")
@@ -163,6 +165,7 @@ def test_same_keys_renew_their_request_after_a_changed_value():
         assert not client.changes.get(request).change.is_stale
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("values", "effect"), [({"level": "warn"}, "outdated"), ({"pool": 5}, "revives")])
 def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, effect):
     late = client.keys.set(NAME, "pool", 30, at=after(2))
@@ -188,6 +191,7 @@ def test_dry_run_foresees_a_schedule_behind_another_one(client):
     assert effects_of(client.keys.set(NAME, "level", "warn")) == expected
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("ending", ["withdraw", "reject", "abort"])
 def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
     with open_team("rw") as (_, client, ann):
@@ -199,6 +203,7 @@ def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
         assert client.changes.get(second).change.is_stale
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("way", ["steps", "at"])
 def test_writer_learns_of_no_change_that_it_may_not_view(way):
     with open_team("w") as (_, client, ann):
@@ -261,6 +266,7 @@ def test_scheduled_apply_shows_the_key_that_it_would_revert(server, client, fold
     assert [each.change_id for each in client.changes.list(open_only=True)] == [schedule.id]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("content", "is_stopped"), [("pool: 5\nlevel: x\n", False), ("pool: 6\nlevel: info\n", True)])
 def test_stop_on_drift_spares_a_scheduled_key_that_follows(client, folder, content, is_stopped):
     client.keys.set(NAME, "pool", 30, at=after(1))
@@ -268,6 +274,7 @@ def test_stop_on_drift_spares_a_scheduled_key_that_follows(client, folder, conte
     assert bool(client.config.plan(folder, stop_on_drift=True).errors) == is_stopped
 
 
+@pytest.mark.thorough
 def test_server_without_a_forecast_stops_for_any_shared_item(client, folder, monkeypatch):
     async def lack(*arguments, **flags):
         return None
@@ -280,6 +287,7 @@ def test_server_without_a_forecast_stops_for_any_shared_item(client, folder, mon
     assert refusal.value.plan.open_changes[0].explanation.startswith(f"{schedule.id} changes")
 
 
+@pytest.mark.thorough
 def test_reader_gets_the_forecast_of_a_plan_in_parts(folder, monkeypatch):
     monkeypatch.setattr(forecasts, "CHANGES_COUNT_MAX", 1)
     with open_team("r") as (_, client, ann):
@@ -318,6 +326,7 @@ def start_rollout(server):
     return StartChangeRollout(ApplyChanges([change], "", None), [50, 100], 60, 0, Checks(), "")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("write", ["key", "edit", "undo", "apply"])
 def test_computed_write_aborts_no_rollout_that_overtook_it(server, client, folder, overtakers, write):
     commit(folder, "pool: 6\n")

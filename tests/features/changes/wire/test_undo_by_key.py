@@ -28,6 +28,7 @@ def list_keys(client):
     return [(row.items[0].keys, row.items[0].keys_count) for row in client.changes.list(with_keys=True)]
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("values", "removed"),
     [({"db.pool": 6}, []), ({}, ["db.pool"]), ({}, ["db.wait"]), ({"db.new": 1, "name": "y"}, ["db.pool"])],
@@ -41,6 +42,7 @@ def test_undo_restores_its_lines_and_keeps_a_later_key(client, values, removed):
     assert client.changes.get(change).obstacle.code == "undone"
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("name", "before", "after", "present", "expected"),
     [
