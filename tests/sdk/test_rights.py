@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import time
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
 
+import nacos_core
 import test_go
 import test_java
 import test_node
@@ -14,6 +16,7 @@ from harness import Client, ClientError, ClientKind, instance, ports, unique
 from scenarios import wait_listening
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_process import NodeProcess
+from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 if TYPE_CHECKING:
@@ -79,6 +82,27 @@ def test_reader_can_read_and_listen_but_not_write(
     finally:
         for client in clients:
             client.close()
+
+
+@pytest.mark.slow
+def test_java_that_forgets_its_listeners_gets_the_change_although_it_shows_no_login(
+    node: NodeProcess, accounts: Accounts, command_of: Callable[[ClientKind], list[str]], tmp_path: Path
+) -> None:
+    """The client's own timer would repair it only after three minutes."""
+    kind, data_id = test_java.V3, unique("forgotten")
+    login = {"CLIENT_USERNAME": "reader", "CLIENT_PASSWORD": "password of reader", "CLIENT_NAMESPACE": NAMESPACE}
+    with closing(Client(kind, command_of(kind), node.address, tmp_path, login)) as reader:
+        listener = reader.wait_ready().listen(data_id)
+        wait_listening(node.address, data_id, namespaceId=NAMESPACE, accessToken=accounts.token)
+        assert reader.call("lose_next_race")
+        node.kill()
+        node.start()
+        began = time.monotonic()
+        with nacos_core.connect(
+            node.address, username="writer", password="password of writer", namespace=NAMESPACE
+        ) as writer:
+            writer.config.publish(data_id, "after the restart")
+        print(f"the application had it after {listener.wait_for('after the restart', began, PATIENCE_S):.1f} s")
 
 
 def succeeds(call: Callable[[], object]) -> bool:

@@ -258,6 +258,27 @@ def test_connection_without_a_login_learns_no_name_and_is_named(locked, version,
     assert set(locked.hear(client, 4)) == {"b"}
 
 
+def count_resets(site, client, seconds):
+    return [each.kind for each in site.take_pushes(client, seconds)].count("ConnectResetRequest")
+
+
+def test_client_that_cannot_be_woken_is_asked_to_reconnect_once(locked):
+    first, twin = locked.connect(JAVA), locked.connect(JAVA)
+    assert [count_resets(locked, first, seconds) for seconds in (6, 1, 8)] == [0, 1, 0]
+    assert count_resets(locked, twin, 1) == 1, "another process of the same application"
+    assert count_resets(locked, locked.connect(JAVA), 8) == 0, "a client without listeners is left in peace"
+    locked.node.advance(seconds=300)
+    assert count_resets(locked, locked.connect(JAVA), 8) == 1
+
+
+@pytest.mark.thorough
+def test_no_client_is_asked_to_reconnect_in_vain(locked):
+    slow, others = locked.connect(JAVA), [locked.connect(OLD_GO), locked.connect(RUST), locked.connect(JAVA, "naming")]
+    assert count_resets(locked, slow, 5) == 0
+    listen(slow, locked.accounts.token, a="old")
+    assert [count_resets(locked, each, 3) for each in (slow, *others)] == [0, 0, 0, 0]
+
+
 def test_python_is_named_until_it_subscribes_again(site):
     site.hear(client := site.connect(PYTHON, "naming"), 3)
     assert site.named() == [("not-subscribed",)]

@@ -1,12 +1,16 @@
 """Requests to clients to reconnect, to a given server or to any (protocol/grpc.md section 2.1)."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+
+BETTER_MEMBER: Final = "better-member.invalid:8848"
+"""The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
+ignores a request without a target, and never gives up a listed target that it cannot reach."""
 
 
 class _Reset(msgspec.Struct, omit_defaults=True, rename="camel"):

@@ -2,17 +2,20 @@
 
 No member knows their configurations. But a client listens again to each one that it is notified of, and ignores all
 other notifications. So it gets notifications for its namespace, as far as its connection may read that.
+A silent connection has shown no login, and may read nothing. Its client is asked to reconnect instead.
 """
 
 from collections import OrderedDict
 from collections.abc import Iterator
 from functools import cache
 from itertools import takewhile
+from math import inf
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.server.push.leaving import BETTER_MEMBER, ask_to_reconnect
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,8 +28,11 @@ LISTEN_SECONDS: Final = 1.5
 """A sound client has listened again this long after its setup."""
 FIRST_LISTEN_SECONDS: Final = 6.5
 """The same for a new Go process, which reads at once but listens after 5 s."""
+SILENT_SECONDS: Final = 6.5
+"""A client is asked to reconnect after this silence. Asking one that is only slow could cause the race."""
 RECENT_SECONDS: Final = 30.0
 """A client may have missed, or still been loading, the changes of this time before its new connection."""
+_RESET_PAUSE_SECONDS: Final = 300.0
 _AWAITED_COUNT_MAX: Final = 10_000
 GO_CLIENT: Final = "Nacos-Go-Client"
 
@@ -56,6 +62,8 @@ class Arrival(msgspec.Struct):
     connection: int
     client_id: str
     tenant: str
+    origin: tuple[str, ...]
+    """What stays the same when its client reconnects. Several processes can share it."""
     is_go: bool
     habit: Habit
     since: float
@@ -66,6 +74,8 @@ class Arrival(msgspec.Struct):
     needs_namespace: bool = False
     """Whether it has yet to be woken with the rest of them."""
     is_beyond_limit: bool = False
+    may_be_reset: bool = False
+    """Whether another connection could bring its listeners back, and it was not asked for one."""
     seems_sound: bool = False
     """It is woken only because it is Go, which can lose the listeners that an application adds at its start."""
 
@@ -91,19 +101,32 @@ class Reconnections:
         self._changes: OrderedDict[Key, tuple[int, float]] = OrderedDict()
         """Number and time of the latest changes, the oldest first."""
         self._changes_count = 0
-        self._forgotten = _Change(0, float("-inf"))
+        self._forgotten = _Change(0, -inf)
         """The newest change that had to make room."""
         self._awaited: OrderedDict[tuple[int, int], Key] = OrderedDict()
         """Notifications to Go clients, by connection and request id."""
+        self._resets: OrderedDict[tuple[str, ...], float] = OrderedDict()
+        """When an origin was first asked to reconnect, the oldest first."""
 
     def note_connection(self, event: "ConnectionReady", now: float) -> bool:
         """Handle a new connection. Return whether ``wake`` has to judge it."""
         version, module = event.client_version, event.labels.get("module")
         habit = next((each for each in _HABITS if module == each.module and version.startswith(each.versions)), None)
         if habit is not None:
-            self._unjudged[event.connection] = Arrival(
-                event.connection, event.connection_id, event.namespace, version.startswith(GO_CLIENT), habit, now
+            origin = (event.client_ip, version, event.namespace, event.labels.get("AppName", ""))
+            arrival = Arrival(
+                event.connection,
+                event.connection_id,
+                event.namespace,
+                origin,
+                version.startswith(GO_CLIENT),
+                habit,
+                now,
             )
+            # A client without listeners is silent after each reset, so it would be asked for ever.
+            follows_reset = now < self._resets.get(origin, -inf) + _RESET_PAUSE_SECONDS
+            arrival.may_be_reset = not (habit.always_forgets or follows_reset)
+            self._unjudged[event.connection] = arrival
         return habit is not None
 
     def drop_connection(self, connection: int) -> None:
@@ -133,7 +156,7 @@ class Reconnections:
         self._hub.connections.adopt_listener(connection, *key, arrival.tenant)
         return True
 
-    def wake(self, now: float, budget_count: int) -> bool:
+    def wake(self, now: float, now_ms: int, budget_count: int) -> bool:
         """Judge new connections, and wake doubtful ones within a budget of keys. Return whether work is left."""
         for arrival in list(takewhile(lambda each: now >= each.since + LISTEN_SECONDS, self._unjudged.values())):
             self._judge(arrival, now)
@@ -141,13 +164,19 @@ class Reconnections:
             self._awaited.clear()
             return bool(self._unjudged)
         list_keys = cache(lambda namespace: self._hub.connections.config_keys(namespace, WAKING_KEYS_COUNT_MAX + 1))
+        awaits_reset = False
         for arrival in list(self._doubtful.values()):
             if now >= arrival.since + arrival.habit.repair_seconds:
                 self.drop_connection(arrival.connection)
+            elif arrival.may_be_reset and not self._can_wake(arrival):
+                if budget_count > 0 and now >= arrival.since + SILENT_SECONDS:
+                    self._reset(arrival, now, now_ms)
+                    budget_count -= 1
+                awaits_reset |= arrival.may_be_reset
             elif budget_count > 0 and self._has_news_for(arrival) and self._can_wake(arrival):
                 self._doubtful.move_to_end(arrival.connection)
                 budget_count -= max(1, self._wake(arrival, budget_count, list_keys))
-        return budget_count <= 0 or bool(self._unjudged)
+        return budget_count <= 0 or awaits_reset or bool(self._unjudged)
 
     def find_unwoken(self) -> Iterator[Arrival]:
         """Yield the connections whose clients may be missing changes, and that this node has not woken."""
@@ -193,6 +222,15 @@ class Reconnections:
             connections.has_asked(arrival.connection)
             or connections.may_read_config(arrival.connection, arrival.namespace, "*", "*")
         )
+
+    def _reset(self, arrival: Arrival, now: float, now_ms: int) -> None:
+        """Ask a client for a new connection, on which it sends all its listeners."""
+        resets = self._resets
+        while resets and now >= next(iter(resets.values())) + _RESET_PAUSE_SECONDS:
+            resets.popitem(last=False)
+        resets.setdefault(arrival.origin, now)
+        arrival.may_be_reset = False
+        ask_to_reconnect(self._hub, [(arrival.connection, arrival.client_id)], BETTER_MEMBER, now_ms)
 
     def _wake(self, arrival: Arrival, count_max: int, list_keys: "Callable[[str], list[Key]]") -> int:
         """Notify a connection of its next keys, and return their number."""

@@ -39,6 +39,6 @@ class Reminders:
         count, has_more = self._hub.connections.remind(
             now_ms, elapsed_ms=round(now * 1000), pauses_ms=PAUSES_MS, count_max=budget_count
         )
-        is_waking = self.reconnections.wake(now, budget_count - count)
+        is_waking = self.reconnections.wake(now, now_ms, budget_count - count)
         self.scan_at = now + SCAN_SECONDS if has_more or is_waking else inf
         return count > 0

@@ -16,7 +16,7 @@ from nacos_core.consensus.sites.lags import Lag, measure_lags
 from nacos_core.consensus.troubles import SECRET_KIND
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
-from nacos_core.server.push.leaving import ask_to_reconnect
+from nacos_core.server.push.leaving import BETTER_MEMBER, ask_to_reconnect
 from nacos_core.server.standing.moves import Client, Moves, late_registration_seconds
 from nacos_core.server.standing.pauses import TICK_SECONDS
 from nacos_core.server.standing.restarts import (
@@ -65,9 +65,6 @@ _SETTLE_STEP_SECONDS: Final = 0.05
 _PROMOTION_SECONDS: Final = 10.0
 """A planned promotion that takes longer is a trouble."""
 
-_BETTER_MEMBER: Final = "better-member.invalid:8848"
-"""The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
-ignores a request without a target, and never gives up a listed target that it cannot reach."""
 _STARTING: Final = "Server is starting, please try again later!"
 _UNMERGED_PATH: Final = "/nacos/v3/admin/core/cluster/unmerged"
 _OPERATORS_PATHS: Final = (
@@ -257,7 +254,7 @@ class MemberHealth:
 
     def ask_to_leave(self, connection: int, connection_id: str) -> bool:
         """Ask a client to move to any other member. Return whether clients of its kind follow that request."""
-        self.redirect([(connection, connection_id)], _BETTER_MEMBER)
+        self.redirect([(connection, connection_id)], BETTER_MEMBER)
         return not self._describe_client(connection_id).is_deaf
 
     def close(self) -> None:
@@ -285,7 +282,7 @@ class MemberHealth:
             client = self._describe_client(connection_id)
             if client.quiet_seconds:
                 self._pushes.hold_config_pushes(connection, client.quiet_seconds)
-            target = address or (_BETTER_MEMBER if client.needs_target else "")
+            target = address or (BETTER_MEMBER if client.needs_target else "")
             ask_to_reconnect(self._hub, [(connection, connection_id)], target, self._wall_clock())
 
     def refresh(self) -> None:
@@ -362,7 +359,7 @@ class MemberHealth:
             self._moves = Moves(lambda connection: self._describe_client(self._connection_ids[connection]), now)
             _logger.warning("this member is out of date and asks its clients to try another one: count=%d", len(ids))
         step = self._moves.step(ids, now, is_unlikely=prospects is Prospects.UNLIKELY, is_refusing=not self.is_serving)
-        self.redirect([(each, ids[each]) for each in step.asked], _BETTER_MEMBER)
+        self.redirect([(each, ids[each]) for each in step.asked], BETTER_MEMBER)
         for connection in step.closed:
             connections.close(connection)
         if step.ends_long_polls:

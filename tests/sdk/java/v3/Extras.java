@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Operations that only 3.x has: fuzzy watches, locks and MCP servers. */
+/** Operations that only 3.x has: fuzzy watches, locks and MCP servers. Also a race of that client. */
 public final class Extras implements SdkClient.Operations {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long LIST_TIMEOUT_S = 10;
@@ -58,6 +58,8 @@ public final class Extras implements SdkClient.Operations {
                         command.get("key").asText(), command.get("held_ms").asLong()));
             case "unlock":
                 return locks.unLock(NLockFactory.getLock(command.get("key").asText()));
+            case "lose_next_race":
+                return LostRace.arrange(config);
             default:
                 return mcp.run(command);
         }
