@@ -30,7 +30,10 @@ impl Registry {
             self.check_kind(key, ephemeral, now_ms)?;
         }
         self.keep_drained(publisher, key, &mut instances, now_ms);
+        let mut predecessors = self.find_predecessors(publisher, key);
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
+        predecessors.extend(self.find_predecessors(publisher, key));
+        self.note_omissions(predecessors);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
             self.schedule_beat(link, now_ms);
         }
@@ -74,7 +77,9 @@ impl Registry {
     /// Remove the publication of `publisher` in a service, whatever instances it has. Return false if there is none.
     pub fn withdraw(&mut self, publisher: &Publisher, key: KeyParts<'_>, now_ms: u64) -> bool {
         let Some(link) = self.find_publication(publisher.borrowed(), key) else { return false };
+        let predecessors = self.find_predecessors(publisher, key);
         let owner = self.remove_publication(link, EXPLICIT_REMOVAL, now_ms);
+        self.note_omissions(predecessors);
         self.retire_publisher(owner, now_ms);
         true
     }

@@ -92,6 +92,16 @@ def test_instances_of_a_crashed_node_stay_for_the_grace_period(site: Site) -> No
 
 
 @pytest.mark.thorough
+def test_instance_that_a_batch_leaves_out_after_a_crash_does_not_get_the_grace_period(site: Site) -> None:
+    site.provide(0, "10.0.0.1", "10.0.0.2", "10.0.0.3")
+    site.wait_listed(["10.0.0.1", "10.0.0.2", "10.0.0.3"])
+    site.cluster.kill(0)
+    register(site.provide(1, "10.0.0.1", "10.0.0.2", "10.0.0.3"), "10.0.0.2", "10.0.0.3")
+    site.cluster.advance(seconds=GRACE_S // 2)
+    assert site.lists() == [["10.0.0.2", "10.0.0.3"]] * 2
+
+
+@pytest.mark.thorough
 def test_client_that_changes_nodes_stays_listed(site: Site) -> None:
     connection = site.provide(0, "10.0.0.1")
     site.wait_listed(["10.0.0.1"])

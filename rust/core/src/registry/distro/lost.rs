@@ -63,6 +63,26 @@ impl Registry {
         }
     }
 
+    /// Return the publications of remote connections in which that of a connection here hides an instance. They are
+    /// taken for what its client had registered before it came to this node.
+    pub(in super::super) fn find_predecessors(&self, publisher: &Publisher, key: KeyParts<'_>) -> Vec<u32> {
+        let may_hide = |distro: &&Distro| !distro.hidden.is_empty() && matches!(publisher, Publisher::Connection(_));
+        let Some(distro) = self.distro.as_deref().filter(may_hide) else { return Vec::new() };
+        let link = self.find_publication(publisher.borrowed(), key);
+        let mut found = link.map(|link| self.duplicates(link)).unwrap_or_default();
+        found.retain(|of| self.is_remote(*of) && distro.stamps[*of as usize].hidden_count > 0);
+        found
+    }
+
+    /// Note the predecessors that list an instance after a write of their client. A write replaces the whole
+    /// publication, so the client has withdrawn what it leaves out.
+    pub(in super::super) fn note_omissions(&mut self, mut predecessors: Vec<u32>) {
+        predecessors.retain(|link| self.is_listed(*link));
+        if let Some(distro) = &mut self.distro {
+            distro.moves.withdrawn.extend(predecessors.into_iter().map(|link| (link, None)));
+        }
+    }
+
     /// Remove the publications of lost owners that list an instance which a client of this node has withdrawn.
     pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut() else { return };
@@ -71,9 +91,8 @@ impl Registry {
         else {
             return;
         };
-        let is_listed = |link: &u32| visible(&self.publications, Some(distro), *link).next().is_some();
-        let links = distro.moves.withdrawn.keys().copied().filter(|link| self.is_owner_lost(*link)).filter(is_listed);
-        let links: Vec<_> = links.collect();
+        let links = distro.moves.withdrawn.keys().copied();
+        let links: Vec<_> = links.filter(|link| self.is_owner_lost(*link) && self.is_listed(*link)).collect();
         if !links.is_empty() {
             self.recorded(Actor::new(Reason::Deregistered), now_ms, |it| it.remove_for_owners(links, now_ms));
         }
@@ -108,11 +127,16 @@ impl Registry {
     /// Return the publications with this address that belong to connections of other owners.
     fn remote_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
         let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
-        let is_remote = |link: &u32| {
-            matches!(self.publishers.get(self.publications.get(*link).owner).publisher, Publisher::Remote { .. })
-        };
         let has_address =
             |link: &u32| self.instances_in(*link).any(|instance| (&*instance.ip, instance.port) == address);
-        links.filter(is_remote).filter(has_address).collect()
+        links.filter(|link| self.is_remote(*link)).filter(has_address).collect()
+    }
+
+    fn is_remote(&self, link: u32) -> bool {
+        matches!(self.publishers.get(self.publications.get(link).owner).publisher, Publisher::Remote { .. })
+    }
+
+    fn is_listed(&self, link: u32) -> bool {
+        visible(&self.publications, self.distro.as_deref(), link).next().is_some()
     }
 }

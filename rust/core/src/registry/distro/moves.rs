@@ -163,7 +163,7 @@ impl Registry {
     }
 
     /// Return the other publications with an instance of this one.
-    fn duplicates(&self, link: u32) -> Vec<u32> {
+    pub(super) fn duplicates(&self, link: u32) -> Vec<u32> {
         let Some(distro) = self.distro.as_deref() else { return Vec::new() };
         let publication = self.publications.get(link);
         let mut found = Vec::new();

@@ -87,7 +87,7 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 Ok(REGISTER)
             }
             DEREGISTER => {
-                // The client may come from a member that has crashed, with or without a new registration.
+                // The client may come from a member that has crashed, and may not have registered again.
                 if let Some(Ok(it)) = input.map(|it| state.stores.admission.read(it, &service, true, IdStyle::AsSent)) {
                     state.stores.write_quietly().registry.note_withdrawal(service.key(), (&it.ip, it.port));
                 }

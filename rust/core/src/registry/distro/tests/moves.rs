@@ -133,7 +133,7 @@ fn standalone_node_keeps_nothing() {
     assert!(listed_ips(&mut alone).is_empty());
 }
 
-/// Return a node at which the client of the node "a" has registered and deregistered again, and a third one.
+/// Return a node at which the client of the node "a" has deregistered without a new registration, and a third one.
 fn withdrawn_elsewhere() -> (Registry, Registry) {
     let (mut a, mut b, mut c) = (node("a"), node("b"), node("c"));
     register(&mut a, 1, "10.0.0.1", NOW_MS);
@@ -141,9 +141,7 @@ fn withdrawn_elsewhere() -> (Registry, Registry) {
     for registry in [&mut b, &mut c] {
         registry.distro_apply(&registration, NOW_MS).unwrap();
     }
-    register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
     b.note_withdrawal(KEY, ("10.0.0.1", 80));
-    b.withdraw(&Publisher::Connection(1), KEY, NOW_MS + 2);
     b.distro_end_moves(NOW_MS + 3);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"], "the first owner may still have such a client");
     (b, c)
@@ -164,4 +162,46 @@ fn deregistration_long_before_a_crash_leaves_the_grace_period() {
     b.distro_set_present(vec![("c".into(), 1)]);
     b.distro_end_moves(NOW_MS + 11_000);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"]);
+}
+
+/// Let a client of the node "a" with the hosts 1 and 2 write at another node. Return the hosts that a third one lists
+/// once "a" is known to be lost. An empty write is a deregistration.
+fn listed_after_crash(writes: &[&[u8]], closes: bool) -> Vec<String> {
+    let (mut a, mut b, mut c) = (node("a"), node("b"), node("c"));
+    let client = Publisher::Connection(1);
+    let batch = |hosts: &[u8]| hosts.iter().map(|host| instance(&format!("10.0.0.{host}"), 80)).collect();
+    a.publish(&client, KEY, batch(&[1, 2]), NOW_MS).unwrap();
+    let registration = changes(&mut a);
+    for registry in [&mut b, &mut c] {
+        registry.distro_apply(&registration, NOW_MS).unwrap();
+    }
+    for hosts in writes {
+        if hosts.is_empty() {
+            b.withdraw(&client, KEY, NOW_MS + 1);
+        } else {
+            b.publish(&client, KEY, batch(hosts), NOW_MS + 1).unwrap();
+        }
+    }
+    if closes {
+        b.close_connection(1, NOW_MS + 2);
+    }
+    b.distro_set_present(vec![("c".into(), 1)]);
+    b.distro_end_moves(NOW_MS + 4000);
+    replicate(&mut b, &mut c, NOW_MS + 4000);
+    assert_eq!(listed_ips(&mut b), listed_ips(&mut c));
+    listed_ips(&mut c)
+}
+
+#[test]
+fn instance_that_a_client_leaves_out_after_a_crash_is_removed_everywhere() {
+    assert_eq!(listed_after_crash(&[&[1, 2], &[2]], false), ["10.0.0.2"]);
+    assert_eq!(listed_after_crash(&[&[1, 2], &[3]], false), ["10.0.0.3"]);
+    assert_eq!(listed_after_crash(&[&[2]], false), ["10.0.0.2"]);
+    assert!(listed_after_crash(&[&[1, 2], &[]], false).is_empty());
+}
+
+#[test]
+fn other_clients_and_closed_connections_leave_the_grace_period() {
+    assert_eq!(listed_after_crash(&[&[3], &[]], false), ["10.0.0.1", "10.0.0.2"]);
+    assert_eq!(listed_after_crash(&[&[1, 2], &[1, 2, 3]], true), ["10.0.0.1", "10.0.0.2"]);
 }
