@@ -23,7 +23,8 @@ WORLDS = worlds_of(MUTANTS)
 @pytest.mark.parametrize("seed", slow_after(3, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
-    assert not report.failure, f"python -m nacos_core simulate --level distro --seed {seed}\n{report.details}"
+    replay = f"python -m nacos_core simulate --level distro --seed {seed} --minutes 1"
+    assert not report.failure, f"{replay}\n{report.details}"
     assert report.faults
     assert report.calls_count >= 50
     assert report.pushes_count >= 50

@@ -212,7 +212,7 @@ class Connection:
         known = self._registrations.pop(service, None)
         if known is not None:
             self.process.hub.naming.deregister(self._publisher, NAMESPACE, GROUP, service, self.process.wall_clock())
-            self._client.facts.end(known)
+            self._client.facts.withdraw(known)
             self.process.process_events()
 
     def _close(self, move: Move | None) -> None:

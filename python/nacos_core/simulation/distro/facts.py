@@ -57,6 +57,8 @@ class Instance:
     last_version: int = 0
     first_version: int = 0
     """From this registration on, each one has replaced the one before without a gap that a node had to show."""
+    withdrawn_version: int = 0
+    """The client has deregistered this registration. That also withdraws earlier ones, which other nodes may own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +111,16 @@ class Facts:
         if not instance.registrations:
             instance.gone_at = now
 
+    def withdraw(self, registration: Registration) -> None:
+        """Record that a process has accepted the deregistration of a client with a connection."""
+        self.end(registration)
+        instance = self.instances[registration.key]
+        instance.withdrawn_version = max(instance.withdrawn_version, registration.version)
+
+    def is_withdrawn(self, key: Key, version: int) -> bool:
+        """Return whether the client has deregistered this registration or a later one."""
+        return version <= self.instances[key].withdrawn_version
+
     def close(self, registration: Registration, move: Move | None) -> None:
         """Record that a process has noticed the end of the connection of a registration."""
         if registration.ended_at is not None:
@@ -139,14 +151,14 @@ class Facts:
                     instance.first_version = max(instance.first_version, registration.version + 1)
 
     def live(self, key: Key) -> Registration | None:
-        """Return the latest registration if its client is certainly alive."""
+        """Return the latest registration if its client is certainly alive, and has not withdrawn it."""
         instance = self.instances.get(key)
         if instance is None or not instance.registrations:
             return None
         newest = instance.registrations[-1]
         if newest.is_address and self._timeline.now - newest.beat_at > BEATING_SECONDS:
             return None
-        return newest
+        return None if self.is_withdrawn(key, newest.version) else newest
 
     def is_over(self, key: Key) -> bool:
         """Return whether there is no registration any more."""

@@ -247,7 +247,7 @@ class Invariants:
     def _check_grace(self, process: Process, service: str, address: str, version: int) -> None:
         """Check Grace Is Kept: nodes that were connected to an ended node keep its instances for the grace period."""
         orphan = self._facts.orphans.get(version)
-        if orphan is None or process not in orphan.reached:
+        if orphan is None or process not in orphan.reached or self._facts.is_withdrawn((service, address), version):
             return
         passed = self._timeline.now - orphan.ended_at
         if passed < GRACE_SECONDS[False] - SILENT_SECONDS:
