@@ -10,6 +10,7 @@ from compatibility.process.test_finish_upgrade import finish
 from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS, WITHIN_S, wait_for_version
 from features.sites.process.test_sites_upgrade import add_released_standby, promote, start_released_primary
 from features.sites.process.test_two_sites import add, at, two_sites
+from nacos_core.replication.versions import VERSION
 from support.cluster_process import read, wait_for_log, wait_published, wait_ready, wait_until
 
 if TYPE_CHECKING:
@@ -70,7 +71,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
     b.start()
     a.use(sys.executable)
     a.start()
-    wait_for_version([a, b], 6)
+    wait_for_version([a, b], VERSION)
     a.end()
     assert finish(b) == 0
     retired.start()
@@ -132,7 +133,7 @@ def test_member_that_boots_an_old_disk_replaces_no_data(cluster_of: Callable[...
     b = add(cluster, "--site", "b", "--standby")
     wait_ready(b)
     write_everywhere("upgraded", a, b)
-    wait_for_version([a], 6)
+    wait_for_version([a], VERSION)
     b.end()
     stale.end()
     assert finish(a) == 0
