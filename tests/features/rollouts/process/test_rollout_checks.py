@@ -106,6 +106,28 @@ def test_redirect_is_not_followed(node: NodeProcess, run: Callable) -> None:
 
 
 @pytest.mark.thorough
+def test_instance_that_comes_during_the_first_reading_is_read_before_the_first_step(tmp_path: Path) -> None:
+    pools = []
+
+    def register(host: str) -> tuple[int, str]:
+        client.naming.register("late", "127.0.0.1", int(host.rpartition(":")[2]))
+        return 200, ""
+
+    with (
+        NodeProcess(tmp_path, "--health-check-networks", "127.0.0.1/32") as node,
+        listen(node, "late.yaml") as pool,
+        nacos_core.connect(node.address) as client,
+        serve(lambda _: (pools.append(pool()) or 200, "")) as late,
+        serve(lambda _: register(late)) as early,
+    ):
+        register(early)
+        options = ("--steps", "100", "--pause", "1h", "--health-path", "/health", "--server", node.address)
+        assert rollout.main(["start", "late.yaml", "pool: 20", *options]) == 0
+        wait_until(lambda: "20" in pools, PATIENCE_S, lambda: f"{pools}")
+    assert pools[0] == "10"
+
+
+@pytest.mark.thorough
 def test_checks_survive_review_and_restart_and_webhooks_hear(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     logins = []
@@ -141,7 +163,6 @@ def test_checks_survive_review_and_restart_and_webhooks_hear(tmp_path: Path) -> 
     assert not [each for each in ("hunter2", "t0ken") if each in visible]
 
 
-@pytest.mark.external
 @pytest.mark.external
 def test_prometheus_judges_values(node: NodeProcess, run: Callable, tmp_path: Path) -> None:
     need("prometheus")

@@ -31,6 +31,8 @@ SURVEY_SECONDS: Final = 1.0
 """Pause between surveys."""
 _SECONDS_PER_CLIENT: Final = 1 / 20_000
 """The pause grows with each listener and instance, so that surveys take a small share of the time."""
+_REREADINGS_COUNT_MAX: Final = 3
+"""A service whose instances change all the time must still get its first step."""
 
 _logger = logging.getLogger(__name__)
 
@@ -40,6 +42,16 @@ class _Watch(msgspec.Struct):
 
     judge: Judge
     prober: Prober | None = None
+    rereadings_count: int = 0
+
+    def discard_incomplete_reading(self, sample: Sample) -> None:
+        """Stop a prober whose reading lacks an instance: only one that was read before a step can fail it."""
+        if self.prober is None or self.prober.latest is None or self.rereadings_count >= _REREADINGS_COUNT_MAX:
+            return
+        if not self.prober.latest.by_target.keys() >= set(sample.others):
+            self.prober.stop()
+            self.prober = None
+            self.rereadings_count += 1
 
 
 class RolloutDriver:
@@ -127,6 +139,8 @@ class RolloutDriver:
             return choose_sample(rollout, survey, locations, set(evidence.good_before))
 
         sample = await self._context.background.run_in_thread(choose)
+        if rollout.step == 0:
+            watch.discard_incomplete_reading(sample)
         if watch.prober is None:
             watch.prober = Prober(self._context, checks, rollout.pause_seconds, sample)
             self._nursery.start_soon(watch.prober.run)
