@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts
+from support.data_files import read_files
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
@@ -134,9 +135,9 @@ def test_token_secret_is_not_stored_or_listed(node: NodeThread, accounts: Accoun
     (found,) = page["pageItems"]
     assert set(found) == {"name", "role", "created", "expires"}
     assert abs(found["created"] - node.clock.wall_ms()) < 1000
-    files = [path for path in node.data.rglob("*") if path.is_file()]
-    assert any(b"listed" in path.read_bytes() for path in files)
-    assert not any(secret.encode() in path.read_bytes() for path in files)
+    contents = read_files(node.data).values()
+    assert any(b"listed" in content for content in contents)
+    assert not any(secret.encode() in content for content in contents)
 
 
 def test_token_commands_create_list_and_remove(node: NodeThread, tmp_path: Path) -> None:

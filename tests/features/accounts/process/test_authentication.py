@@ -30,6 +30,7 @@ from nacos_core.node.features import decode_command
 from nacos_core.replication.versions import unwrap_entry
 from support.accounts import SCRYPT_WITHIN_S, Accounts
 from support.cluster_process import wait_for_log
+from support.data_files import read_files
 from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
 from support.node_thread import NodeThread
@@ -464,8 +465,8 @@ def test_initial_password_is_random_and_not_stored(start_node: StartNode) -> Non
     node.start()
     assert not any("password of" in line for line in node.lines), "the password is logged only once"
     assert log_in(node, password)
-    kept = [path for path in node.data.rglob("*") if path.is_file()]
-    assert not any(password.encode() in path.read_bytes() for path in kept)
+    kept = read_files(node.data)
+    assert not any(password.encode() in content for content in kept.values())
     private = [node.data, *(path for path in kept if path.suffix == ".key")]
     assert len(private) > 1
     assert not any(path.stat().st_mode & 0o077 for path in private)

@@ -17,6 +17,7 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import read as read_config
 from support.cluster_process import wait_for_log, wait_published, wait_ready, wait_until
 from support.cluster_writers import Writers
+from support.data_files import read_files
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.reviews import User
@@ -43,12 +44,8 @@ def key_file(tmp_path: Path) -> Path:
     return tmp_path / "data.key"
 
 
-def files(folder: Path) -> dict[Path, bytes]:
-    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
-
-
 def revealing(folder: Path) -> set[str]:
-    return {path.name.partition("-")[0] for path, content in files(folder).items() if b"hunter2" in content}
+    return {path.name.partition("-")[0] for path, content in read_files(folder).items() if b"hunter2" in content}
 
 
 def wait_complete(node: NodeProcess) -> None:
@@ -90,7 +87,7 @@ def test_existing_node_turns_it_on_and_rotates(start_node: StartNode, key_file: 
     assert status(node)[node.address]["keys"][0]["id"] == new, "the replaced key is never confirmed"
     wait_complete(node)
     assert f"no longer needs {old}" in node.errors
-    assert not [path for path, content in files(node.data).items() if bytes.fromhex(old) in content]
+    assert not [path for path, content in read_files(node.data).items() if bytes.fromhex(old) in content]
     assert "nacos_core_encryption_complete 1" in call_http(node.port, "GET", "/nacos/actuator/prometheus").text
     audit = call_http(node.port, "GET", "/nacos/v3/auth/audit/list?action=encryption").json["data"]["entries"]
     assert [each["action"].partition(".")[2] for each in audit] == ["complete", "begin", "keys", "complete", "begin"]
@@ -124,13 +121,13 @@ def test_wrong_or_missing_key_changes_nothing(start_node: StartNode, key_file: P
 
     (node.data / "reserve").unlink(missing_ok=True)
     (node.data / "log" / f"snapshot-{1:020}-{1:020}.data.unfinished").write_bytes(b"torn")
-    before = files(node.data)
+    before = read_files(node.data)
     assert needed in refusal(node)
     assert needed in refusal(NodeProcess(node.folder))
     key_file.unlink()
     assert "cannot read the key file" in refusal(node)
     assert run("cluster", "recover", node.data, "--inspect") == 1
-    assert files(node.data) == before
+    assert read_files(node.data) == before
 
     (tmp_path / "right.key").rename(key_file)
     node.start()
@@ -146,9 +143,9 @@ def test_restore_and_recover_encrypt_or_decrypt(start_node: StartNode, key_file:
     assert run("backup", tmp_path / "backup", "--server", node.address) == 0
     first, second, third = (tmp_path / name / "data" for name in "abc")
     assert run("restore", tmp_path / "backup", "--data", first, *with_key) == 0
-    before = files(first)
+    before = read_files(first)
     assert run("cluster", "recover", first, "--data", second, *with_key) == 0
-    assert files(first) == before
+    assert read_files(first) == before
     assert run("cluster", "recover", second, "--data", third, *with_key, "--decrypt") == 0
     assert (revealing(first), revealing(second), revealing(third)) == (set(), set(), {"snapshot"})
     assert read_config(start_node("--data-key-file", str(key_file), name="b"), "db") == SECRET
@@ -202,10 +199,10 @@ def test_released_version_refuses_an_encrypted_folder_unharmed(key_file: Path, t
     with NodeProcess(released.folder, "--data-key-file", str(key_file)) as node:
         wait_complete(node)
         assert read_config(node, "db") == SECRET
-    before = files(node.data)
+    before = read_files(node.data)
     assert "another version of the format" in refusal(released)
     lock = node.data / "log" / "lock"
-    assert files(node.data) | {lock: b""} == before | {lock: b""}
+    assert read_files(node.data) | {lock: b""} == before | {lock: b""}
 
 
 @pytest.mark.thorough
