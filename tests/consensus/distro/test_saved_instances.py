@@ -122,6 +122,23 @@ def test_instances_survive_a_crash(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+def test_deregistrations_are_saved_while_removals_are_forgotten(tmp_path: Path) -> None:
+    async def main() -> None:
+        async with open_node(tmp_path) as node:
+            client, count = Client(node), 250
+            await trio.sleep(SAVED_INSTANCES_GATHER_SECONDS / 3)  # the next verification then meets gathered changes
+            for number in range(count):
+                client.register(f"10.0.0.{number}")
+            for number in range(count):
+                await trio.sleep(SAVED_INSTANCES_GATHER_SECONDS / 4.5)
+                client.ask("DELETE", "instance", f"serviceName=orders&ip=10.0.0.{number}&port=80")
+        async with open_node(tmp_path) as node:
+            assert listed(node) == []
+
+    trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0))
+
+
+@pytest.mark.thorough
 def test_deregistration_after_a_restart_is_final(tmp_path: Path) -> None:
     async def main() -> None:
         async with open_node(tmp_path) as node:
