@@ -5,7 +5,7 @@ from __future__ import annotations
 import gzip
 import re
 from contextlib import asynccontextmanager, suppress
-from functools import wraps
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -13,6 +13,8 @@ import pytest
 from anyio.abc import SocketAttribute, SocketStream
 from anyio.streams.buffered import BufferedByteReceiveStream
 
+from nacos_core.client.errors import Unreachable
+from nacos_core.client.http import bulk
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.servers import parse_servers
@@ -126,6 +128,48 @@ async def test_write_avoids_a_connection_that_the_server_has_closed() -> None:
         await server.has_closed.wait()
         await anyio.wait_all_tasks_blocked()
         assert (await server.http.send(server.address, Request("POST", "/nacos/a"))).body == b"ok"
+
+
+@on_both_loops
+async def test_read_is_repeated_once_if_a_kept_connection_ends() -> None:
+    async with scripted(OK, CLOSE, OK, CLOSE, CLOSE) as server:
+        assert (await server.get(), await server.get()) == (b"ok", b"ok")
+        with pytest.raises(HttpFailure):
+            await server.get()
+        assert (len(server.requests), server.connections_count) == (5, 3)
+
+
+@on_both_loops
+async def test_write_is_not_repeated_if_a_kept_connection_ends() -> None:
+    async with scripted(OK, CLOSE, OK) as server:
+        await server.get()
+        with pytest.raises(HttpFailure) as failed:
+            await server.http.send(server.address, Request("POST", "/nacos/a"))
+        assert (failed.value.was_sent, len(server.requests)) == (True, 2)
+
+
+@on_both_loops
+async def test_closing_fails_a_read_on_a_kept_connection() -> None:
+    async def fail() -> None:
+        with pytest.raises(HttpFailure):
+            await server.get()
+
+    async with scripted(OK, b"H") as server, anyio.create_task_group() as tasks:
+        await server.get()
+        tasks.start_soon(fail)
+        await anyio.wait_all_tasks_blocked()
+        await server.http.aclose()
+
+
+@on_both_loops
+async def test_many_reads_go_on_if_a_kept_connection_ends() -> None:
+    answer = b'HTTP/1.1 200 OK\r\nContent-Length: 19\r\n\r\n{"code":0,"data":7}'
+    async with scripted(answer, CLOSE, answer + CLOSE, answer, answer, CLOSE, CLOSE) as server:
+        read = partial(bulk.read_many, server.address, "/nacos/a", headers={}, tls=None, timeout_seconds=PATIENCE_S)
+        assert await anyio.to_thread.run_sync(read, [{}] * 3) == [7, 7, 7]
+        with pytest.raises(Unreachable):
+            await anyio.to_thread.run_sync(read, [{}] * 2)
+        assert len(server.requests) == 7
 
 
 @on_both_loops

@@ -1,6 +1,7 @@
 """Sends many small GET requests, as for a migration. ``http.client`` in a thread is much faster than httpx2."""
 
 import http.client
+import ssl
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
@@ -38,14 +39,26 @@ def read_many(
     results = []
     try:
         for query in queries:
-            connection.request("GET", f"{server.path_of(path)}?{urlencode(query)}", headers=dict(headers))
-            response = connection.getresponse()
+            response = _send(connection, f"{server.path_of(path)}?{urlencode(query)}", headers)
             results.append(_parse(response.status, response.read()))
     except (OSError, http.client.HTTPException) as error:
         raise Unreachable(f"{server}: {explain(error, tls)}") from None
     finally:
         connection.close()
     return results
+
+
+def _send(connection: http.client.HTTPConnection, target: str, headers: Mapping[str, str]) -> http.client.HTTPResponse:
+    """Connect anew if the server has closed a kept connection, as ``exchange.Pool`` does."""
+    is_kept = connection.sock is not None
+    try:
+        connection.request("GET", target, headers=dict(headers))
+        return connection.getresponse()
+    except (ConnectionError, ssl.SSLEOFError):
+        if not is_kept:
+            raise
+    connection.close()
+    return _send(connection, target, headers)
 
 
 def _parse(status: int, body: bytes) -> Any:

@@ -3,6 +3,7 @@
 import ssl
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from typing import Final
 from urllib.parse import quote
 
@@ -62,13 +63,33 @@ class Pool:
         self, server: ServerAddress, request: Request, silence_seconds: float, connect_seconds: float
     ) -> AsyncIterator[Response]:
         """Provide the response as soon as its head has arrived."""
+        build = partial(self._build, server, request, httpx2.Timeout(silence_seconds, connect=connect_seconds))
         with _translate_errors():
-            built = self._build(server, request, httpx2.Timeout(silence_seconds, connect=connect_seconds))
-            response = await self._client.send(built, stream=True)
+            response = await self._send(build, only_reads=request.only_reads)
         try:
             yield Response(response)
         finally:
             await response.aclose()
+
+    async def _send(self, build: Callable[[], httpx2.Request], *, only_reads: bool) -> httpx2.Response:
+        """Repeat a read once if a kept connection ends before the response.
+
+        A healthy server may close an idle connection just as a request is sent, as nginx does at a reload.
+        """
+        is_kept = True
+
+        async def note_step(name: str, _details: object) -> None:
+            nonlocal is_kept
+            is_kept = is_kept and name != "connection.connect_tcp.started"
+
+        built = build()
+        built.extensions["trace"] = note_step
+        try:
+            return await self._client.send(built, stream=True)
+        except (httpx2.NetworkError, httpx2.RemoteProtocolError):
+            if not is_kept or not only_reads or self._client.is_closed:
+                raise
+        return await self._client.send(build(), stream=True)
 
     def _build(self, server: ServerAddress, request: Request, timeout: httpx2.Timeout) -> httpx2.Request:
         headers = {name.encode(): value.encode() for name, value in request.headers.items()}
