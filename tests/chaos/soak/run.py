@@ -37,8 +37,8 @@ ROUNDS_PER_CRASH = 30
 DOWN_S = 5
 FAILED_STEPS_MAX = 20
 CHATTER_BURSTS_COUNT, CHATTER_BURST_COUNT = 60, 1000
-POD_BURSTS_COUNT, POD_BURST_COUNT = 60, 500
-"""The records of these pods replace all versions by the middle of the load."""
+POD_BURSTS_COUNT, POD_BURST_COUNT = 160, 500
+"""The records of 10,000 pods replace the versions, but the heap settles only by the middle of this load."""
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -148,6 +148,7 @@ class _Run:
             f"memory in the last three quarters: {', '.join(f'{it:.1f}' for it in find_levels(used_mib))} MiB"
         )
         if fault := needs.judge_replacement(filled_mib, used_mib):
+            self._announce(f"the run will fail: {fault}")
             self._judge.record_violation(self._applications.now(), fault)
 
     def restart(self) -> None:
