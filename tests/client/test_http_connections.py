@@ -4,6 +4,11 @@ from __future__ import annotations
 
 import gzip
 import re
+import socket
+import ssl
+import struct
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, suppress
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
@@ -18,12 +23,15 @@ from nacos_core.client.http import bulk
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.requests import HttpFailure, Request
 from nacos_core.client.servers import parse_servers
+from nacos_core.client.tls import tls_for
+from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+SEVEN = b'HTTP/1.1 200 OK\r\nContent-Length: 19\r\n\r\n{"code":0,"data":7}'
 CLOSE = b"<close>"
 """At the end of an answer: the server then closes the connection."""
 
@@ -163,13 +171,39 @@ async def test_closing_fails_a_read_on_a_kept_connection() -> None:
 
 @on_both_loops
 async def test_many_reads_go_on_if_a_kept_connection_ends() -> None:
-    answer = b'HTTP/1.1 200 OK\r\nContent-Length: 19\r\n\r\n{"code":0,"data":7}'
-    async with scripted(answer, CLOSE, answer + CLOSE, answer, answer, CLOSE, CLOSE) as server:
+    async with scripted(SEVEN, CLOSE, SEVEN + CLOSE, SEVEN, SEVEN, CLOSE, CLOSE) as server:
         read = partial(bulk.read_many, server.address, "/nacos/a", headers={}, tls=None, timeout_seconds=PATIENCE_S)
         assert await anyio.to_thread.run_sync(read, [{}] * 3) == [7, 7, 7]
         with pytest.raises(Unreachable):
             await anyio.to_thread.run_sync(read, [{}] * 2)
         assert len(server.requests) == 7
+
+
+def test_many_reads_go_on_if_a_kept_tls_connection_is_reset() -> None:
+    """TLS reports that with an error of its own, when the next request is written."""
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(CERTIFICATE)
+    has_read = threading.Semaphore(0)
+
+    def answer_once_and_reset() -> None:
+        with context.wrap_socket(listener.accept()[0], server_side=True) as connection:
+            connection.recv(10_000)
+            connection.sendall(SEVEN)
+            has_read.acquire(timeout=PATIENCE_S)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+    def queries() -> Iterator[dict[str, str]]:
+        for _ in range(2):
+            answered = pool.submit(answer_once_and_reset)
+            yield {}
+            has_read.release()
+            answered.result()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
+        listener.settimeout(PATIENCE_S)
+        (server,) = parse_servers(f"https://127.0.0.1:{listener.getsockname()[1]}", grpc_port_offset=0)
+        tls = tls_for([server], CERTIFICATE)
+        assert bulk.read_many(server, "/nacos/a", queries(), headers={}, tls=tls, timeout_seconds=PATIENCE_S) == [7, 7]
 
 
 @on_both_loops
