@@ -414,7 +414,7 @@ class Machine:
         """Forget removals that all live members know. Members that were away learn of them by comparing."""
         known = [each.verified_revision for each in self.members.others if each.liveness is not Liveness.DOWN]
         up_to = min(known, default=self.records.owners()[0].revision)
-        if not known:  # nobody confirms that they were sent, and a forgotten removal is never saved
+        if not known:  # no member confirms that they were sent, and a forgotten removal is never saved
             self._flush_all()
         self.records.forget_removals(self._wall_clock(), up_to)
 
