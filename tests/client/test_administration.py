@@ -153,6 +153,11 @@ def test_callback_that_calls_the_client_fails_instead_of_hanging(client):
         client.backups.save(io.BytesIO(), progress=lambda *_: client.cluster.status())
 
 
+def test_backup_is_saved_into_memory(client):
+    file = io.BytesIO()
+    assert client.backups.save(file).size_bytes == len(file.getvalue()) > 0
+
+
 def test_errors_name_arguments_instead_of_options(client, tmp_path):
     for folder in ("one", "two"):
         (tmp_path / folder).mkdir()

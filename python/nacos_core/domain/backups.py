@@ -81,8 +81,10 @@ def verify(file: IO[bytes]) -> Description:
 
 
 def find_end_of_state(file: IO[bytes]) -> int:
-    """Return the position of the checksum."""
-    return os.fstat(file.fileno()).st_size - _CHECKSUM_BYTES
+    """Return the position of the checksum. The file stays where it is."""
+    position, size_bytes = file.tell(), file.seek(0, os.SEEK_END)
+    file.seek(position)
+    return size_bytes - _CHECKSUM_BYTES
 
 
 def _describe(line: bytes) -> Description:
