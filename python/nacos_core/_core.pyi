@@ -1528,6 +1528,8 @@ class Distro:
         """
     def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
         """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
+    def set_ended(self, node_ids: Sequence[str]) -> None:
+        """Report the members whose processes have ended. Clients may deregister their instances without a majority."""
     def set_sites(
         self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
     ) -> None:

@@ -203,6 +203,34 @@ def test_instance_that_is_deregistered_after_a_crash_leaves_the_lists(has_regist
     play(story)
 
 
+@pytest.mark.parametrize(("fault", "expected"), [("crash", []), ("stop", []), ("partition", ["10.0.0.1"])])
+def test_deregistration_without_a_majority_counts_if_the_former_member_has_ended(fault, expected) -> None:
+    """Behind a partition, another worker with the same address may be alive."""
+
+    async def story(nodes: Nodes) -> None:
+        third, last, former = await by_role(nodes)
+        async with (
+            open_application(nodes.wiring, "before", [former]) as before,
+            open_application(nodes.wiring, "after", [last]) as after,
+        ):
+            await before.naming.register("orders", "10.0.0.1", 80)
+            await trio.sleep(1)
+            nodes.kill(third)
+            if fault == "crash":
+                nodes.kill(former)
+            elif fault == "stop":
+                nodes.machines[former].stop()
+            else:
+                nodes.separate(former, last)
+            await trio.sleep(20)
+            await after.naming.register("orders", "10.0.0.1", 80)
+            await after.naming.deregister("orders", "10.0.0.1", 80)
+            await trio.sleep(2)
+            assert nodes.listed(last) == expected
+
+    play(story)
+
+
 @pytest.mark.parametrize(("stopping", "is_asked"), [(NAMES, False), (NAMES[:2], True)])
 def test_members_that_stop_together_keep_their_clients(stopping, is_asked, monkeypatch: pytest.MonkeyPatch) -> None:
     asked = []

@@ -274,6 +274,9 @@ class FakeRecords:
     def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
         pass
 
+    def set_ended(self, node_ids: Sequence[str]) -> None:
+        pass
+
     def set_sites(
         self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
     ) -> None:

@@ -303,6 +303,10 @@ impl Distro {
         self.lock().registry_mut().distro_set_present(owners);
     }
 
+    fn set_ended(&self, node_ids: Vec<String>) {
+        self.lock().registry_mut().distro_set_ended(node_ids);
+    }
+
     #[pyo3(signature = (names, far_members, *, is_standby, is_cut_off))]
     fn set_sites(&self, names: (String, String), far_members: Vec<(String, u64)>, is_standby: bool, is_cut_off: bool) {
         let sites = Sites { own: names.0, other: names.1, far_members, is_standby, is_cut_off };

@@ -296,6 +296,7 @@ class Machine:
         self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
         seen = [each for each in self.members.others if each.has_route and self.members.is_seen(each, self._now)]
         self.records.set_present([(it.node_id, it.incarnation) for it in seen if self.far_site.is_reachable(it)])
+        self.records.set_ended(self.members.ended())
         if self.members.hold_up_clients(self._now):
             self.records.excuse_beats(self._wall_clock())
 

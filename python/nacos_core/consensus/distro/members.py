@@ -196,6 +196,10 @@ class Members:
         """Return whether heartbeats may be missing because their clients wait for a paused member."""
         return any(member.holds_up_clients(now, self._timing) for member in self.near)
 
+    def ended(self) -> list[str]:
+        """Return the members of this site that have hung up, as at a crash or a stop."""
+        return [each.node_id for each in self.near if each.has_hung_up(self._timing)]
+
     def responsible(self) -> list[str]:
         """Return the nodes that share the responsibility for addresses: this one, and the live ones of its site.
 

@@ -61,7 +61,7 @@ impl Awareness {
         self.pause = self.pause.map(|(began_ms, ended_ms)| (shift(began_ms), shift(ended_ms)));
     }
 
-    fn is_report_missing(&self, now_ms: u64) -> bool {
+    pub(super) fn is_report_missing(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.reported_ms) > self.valid_ms
     }
 }

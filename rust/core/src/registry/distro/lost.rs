@@ -23,6 +23,14 @@ impl Distro {
         let is_absent = |present: &[(String, u64)]| !present.iter().any(|(id, number)| name.is((id, *number)));
         owner != THIS_NODE && self.present.as_deref().is_some_and(is_absent)
     }
+
+    /// Return whether a client of this node may withdraw a publication of another owner. Without a majority, that owner
+    /// must have ended: one behind a partition may have another client with the same address.
+    fn may_withdraw(&self, link: u32, now_ms: u64) -> bool {
+        let Some(stamp) = self.stamp(link).filter(|stamp| self.is_lost(stamp.owner)) else { return false };
+        let has_ended = self.ended.iter().any(|id| **id == *self.owners.get(stamp.owner).name.node_id);
+        self.awareness.is_current(now_ms) || (has_ended && !self.awareness.is_report_missing(now_ms))
+    }
 }
 
 impl Registry {
@@ -30,6 +38,13 @@ impl Registry {
     pub fn distro_set_present(&mut self, owners: Vec<(String, u64)>) {
         if let Some(distro) = &mut self.distro {
             distro.present = Some(owners);
+        }
+    }
+
+    /// Report the members whose silence began with the end of their connections, as at a crash or a stop.
+    pub fn distro_set_ended(&mut self, node_ids: Vec<String>) {
+        if let Some(distro) = &mut self.distro {
+            distro.ended = node_ids;
         }
     }
 
@@ -87,12 +102,9 @@ impl Registry {
     pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut() else { return };
         distro.moves.withdrawn.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms + WITHDRAWN_MS));
-        let Some(distro) = self.distro.as_deref().filter(|it| it.awareness.is_current(now_ms) && !it.is_stopping)
-        else {
-            return;
-        };
+        let Some(distro) = self.distro.as_deref().filter(|it| !it.is_stopping) else { return };
         let links = distro.moves.withdrawn.keys().copied();
-        let links: Vec<_> = links.filter(|link| self.is_owner_lost(*link) && self.is_listed(*link)).collect();
+        let links: Vec<_> = links.filter(|link| distro.may_withdraw(*link, now_ms) && self.is_listed(*link)).collect();
         if !links.is_empty() {
             self.recorded(Actor::new(Reason::Deregistered), now_ms, |it| it.remove_for_owners(links, now_ms));
         }

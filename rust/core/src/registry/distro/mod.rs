@@ -71,6 +71,8 @@ pub(super) struct Distro {
     awareness: Awareness,
     /// The other owners that answer; `None` until the caller has reported them.
     present: Option<Vec<(String, u64)>>,
+    /// The members whose processes have ended, by id.
+    ended: Vec<String>,
     /// This node is about to stop.
     is_stopping: bool,
     /// No other node compares records with this one.
@@ -110,6 +112,7 @@ impl Registry {
             moves: Moves::default(),
             awareness: Awareness::default(),
             present: None,
+            ended: Vec::new(),
             is_stopping: false,
             is_standalone,
         }));

@@ -157,6 +157,18 @@ fn deregistration_after_a_crash_removes_the_old_registration_everywhere() {
 }
 
 #[test]
+fn deregistration_without_a_majority_needs_an_ended_owner_and_no_pause() {
+    for (ended, paused_ms, listed_count) in [("a", 0, 0), ("c", 0, 1), ("a", 3500, 1)] {
+        let (mut b, _) = withdrawn_elsewhere();
+        b.distro_report_state(false, NOW_MS + 4000, 3000);
+        b.distro_set_present(Vec::new());
+        b.distro_set_ended(vec![ended.into()]);
+        b.distro_end_moves(NOW_MS + 4000 + paused_ms);
+        assert_eq!(listed_ips(&mut b).len(), listed_count, "{ended}, {paused_ms}");
+    }
+}
+
+#[test]
 fn deregistration_long_before_a_crash_leaves_the_grace_period() {
     let (mut b, _) = withdrawn_elsewhere();
     b.distro_set_present(vec![("c".into(), 1)]);
