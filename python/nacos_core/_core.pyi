@@ -886,7 +886,9 @@ class Connections:
         """Return for each thread: the acknowledged and the failed pushes since the last call, their total and longest
         wait in milliseconds, and the number of missing acknowledgements.
         """
-    def set_budgets(self, *, output: int, listeners: int, subscriptions: int, instances: int) -> None:
+    def set_budgets(
+        self, *, output: int, listeners: int, subscriptions: int, instances: int, tokens: int | None = None
+    ) -> None:
         """Limit what all clients together may hold: bytes of unsent output, and numbers of items."""
     def excesses(self) -> list[tuple[str, int, tuple[str, str] | None]]:
         """Return for each budget: its name, the number of refusals and closed connections since the start, and address

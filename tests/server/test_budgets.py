@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 import trio
 
-from nacos_core._core import GrpcRequest
-from nacos_core.server.connections.budgets import log_excesses
+from nacos_core._core import GrpcRequest, Hub
+from nacos_core.server.connections.budgets import log_excesses, set_budgets
 from support.hub_clients import World, open_world
 from support.paths import ROOT
 from support.wire import phrases
@@ -249,3 +249,21 @@ async def test_aborted_connection_gets_no_further_part_of_its_response(autojump_
     connections.abort(connection)
     assert connections.continue_http(connection, request.call, b"secret") is None
     assert connections.take_output(connection) == b""
+
+
+@pytest.mark.parametrize(("memory_mib", "is_kept"), [(128, False), (256, True)])
+def test_number_of_checked_tokens_follows_the_memory(memory_mib: int, is_kept: bool) -> None:
+    hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=True)
+    set_budgets(hub, memory_mib * MIB)
+    hub.set_ready(True)
+    hub.access.set_user("ann", [])
+    for number in range(20_000):
+        hub.access.allow_token(f"login-{number}", "ann", 9)
+
+    def is_known(token: str) -> bool:
+        """The core leaves a request with an unknown token to Python."""
+        request = GET.replace(b"dataId", f"accessToken={token}&dataId".encode())
+        connection = hub.connections.open("10.0.0.1", 1, grpc=False, now_ms=1)
+        return all(each.user == "ann" for each in hub.connections.feed(connection, request, 1))
+
+    assert (is_known("login-0"), is_known("login-19999")) == (is_kept, True)

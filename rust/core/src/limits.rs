@@ -166,9 +166,6 @@ pub const SERVICE_PAGE_COUNT_MAX: usize = 100_000;
 pub const SERVICE_SCAN_COUNT: usize = 1024;
 /// Number of clients that are scanned for a list of all clients before other work runs.
 pub const CLIENT_SCAN_COUNT: usize = 1024;
-/// Maximum number of cached access tokens. Above it, expired tokens are removed first, then all tokens; the core
-/// requests them again.
-pub const TOKENS_COUNT_MAX: usize = 100_000;
 /// Memory for the clients that were refused, or would have been.
 pub const REFUSALS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The same for the clients whose input was refused.

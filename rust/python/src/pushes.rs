@@ -84,13 +84,21 @@ impl Connections {
             .collect()
     }
 
-    #[pyo3(signature = (*, output, listeners, subscriptions, instances))]
-    fn set_budgets(&self, output: usize, listeners: usize, subscriptions: usize, instances: usize) {
+    #[pyo3(signature = (*, output, listeners, subscriptions, instances, tokens=None))]
+    fn set_budgets(
+        &self,
+        output: usize,
+        listeners: usize,
+        subscriptions: usize,
+        instances: usize,
+        tokens: Option<usize>,
+    ) {
         let budgets = Budgets {
             output_bytes: output,
             listeners_count: listeners,
             subscriptions_count: subscriptions,
             instances_count: instances,
+            tokens_count: tokens.unwrap_or(usize::MAX),
         };
         self.0.each().for_each(|mut hub| hub.set_budgets(budgets));
     }

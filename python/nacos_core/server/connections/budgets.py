@@ -17,6 +17,9 @@ _BYTES_PER_LISTENER: Final = 4096
 """Also per subscription. One with names of its own takes up to a fifth of this."""
 _BYTES_PER_INSTANCE: Final = 2048
 """One with its usual metadata takes a quarter of this."""
+_BYTES_PER_TOKEN: Final = 8192
+"""A checked token takes about 600 bytes. A script that logs in for each request leaves one each time."""
+_TOKENS_COUNT_MAX: Final = 100_000
 _LOG_SECONDS: Final = 5.0
 
 
@@ -27,6 +30,7 @@ def set_budgets(hub: "Hub", memory_bytes: int) -> None:
         listeners=memory_bytes // _BYTES_PER_LISTENER,
         subscriptions=memory_bytes // _BYTES_PER_LISTENER,
         instances=memory_bytes // _BYTES_PER_INSTANCE,
+        tokens=min(memory_bytes // _BYTES_PER_TOKEN, _TOKENS_COUNT_MAX),
     )
 
 

@@ -14,12 +14,20 @@ pub struct Budgets {
     pub listeners_count: usize,
     pub subscriptions_count: usize,
     pub instances_count: usize,
+    /// The cache of checked tokens. It evicts, and refuses nothing.
+    pub tokens_count: usize,
 }
 
 impl Default for Budgets {
     fn default() -> Self {
         let none = usize::MAX;
-        Self { output_bytes: none, listeners_count: none, subscriptions_count: none, instances_count: none }
+        Self {
+            output_bytes: none,
+            listeners_count: none,
+            subscriptions_count: none,
+            instances_count: none,
+            tokens_count: none,
+        }
     }
 }
 

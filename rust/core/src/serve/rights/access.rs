@@ -77,6 +77,8 @@ pub struct Access {
     /// Roles with at least one permission.
     roles: HashMap<Box<str>, Arc<Role>, RandomState>,
     tokens: HashMap<Box<str>, Token, RandomState>,
+    /// The number of tokens after the last eviction.
+    kept_tokens_count: usize,
     /// User of the latest request on each gRPC connection. Pushes are checked against the permissions of this user.
     connection_users: HashMap<ConnectionId, Box<str>, RandomState>,
     /// An entry outlasts the user of its connection, so that a report can say what has ended.
@@ -169,15 +171,22 @@ impl Access {
         self.tokens.retain(|_, token| *token.user != *user);
     }
 
-    /// Accept `token` for `user` until `until_ms`. If the token limit is reached, remove the expired tokens first, then
-    /// all others.
-    pub fn allow(&mut self, token: &str, user: &str, login: &str, until_ms: u64, now_ms: u64) {
-        if self.tokens.len() >= crate::limits::TOKENS_COUNT_MAX {
-            self.tokens.retain(|_, token| token.until_ms > now_ms);
-            if self.tokens.len() >= crate::limits::TOKENS_COUNT_MAX {
-                self.tokens.clear();
-            }
+    /// Remove the expired tokens whenever the table has doubled, and all tokens if it stays nearly full. Nobody is
+    /// logged out by that: Python checks a token that is missing here.
+    fn evict_tokens(&mut self, count_max: usize, now_ms: u64) {
+        if self.tokens.len() < (2 * self.kept_tokens_count).min(count_max) {
+            return;
         }
+        self.tokens.retain(|_, token| token.until_ms > now_ms);
+        // Without some room, each further token would cause a scan.
+        if self.tokens.len() >= count_max - count_max / 8 {
+            self.tokens.clear();
+        }
+        self.kept_tokens_count = self.tokens.len();
+    }
+
+    /// Accept `token` for `user` until `until_ms`.
+    pub fn allow(&mut self, token: &str, user: &str, login: &str, until_ms: u64) {
         let mut known = Token { user: user.into(), until_ms, login: login.into(), prepared: None };
         known.prepared = self.users.get(user).map(|stored| (Arc::clone(stored), known.label(stored)));
         self.tokens.insert(token.into(), known);
@@ -333,7 +342,9 @@ impl Hub {
 
     /// Accept a token, whose connections then have the label `login`.
     pub fn allow_login(&mut self, token: &str, user: &str, login: &str, until_ms: u64) {
-        self.state.stores.write().access.allow(token, user, login, until_ms, self.state.now_ms);
+        let stores = self.state.stores.write();
+        stores.access.evict_tokens(self.state.budgets.tokens_count, self.state.now_ms);
+        stores.access.allow(token, user, login, until_ms);
     }
 
     /// Remember the login of a gRPC request that Python has accepted for `user`, or else refused.
@@ -406,13 +417,37 @@ mod tests {
     fn token_is_accepted_until_it_expires() {
         let mut access = Access::new(true, None);
         access.set_user("ann", None);
-        access.allow("good", "ann", "", 100, 0);
+        access.allow("good", "ann", "", 100);
         let name = |token, now_ms| access.grpc_sender(&token, now_ms).name().map(str::to_owned);
         assert_eq!(name(Some("good"), 99).as_deref(), Some("ann"));
         assert_eq!(name(Some("good"), 100), None);
         assert_eq!(name(Some("other"), 0), None);
         assert_eq!(name(None, 0), None);
         assert!(matches!(Access::new(false, None).grpc_sender(&None, 0), Sender::Trusted));
+    }
+
+    /// Return the least and the greatest number of tokens, once one login per millisecond has gone on for a while.
+    fn count_tokens(count_max: usize, valid_ms: u64) -> (usize, usize) {
+        let (mut access, mut counts) = (Access::new(true, None), (usize::MAX, 0));
+        for now_ms in 0..5000 {
+            access.evict_tokens(count_max, now_ms);
+            access.allow(&now_ms.to_string(), "ann", "", now_ms + valid_ms);
+            if now_ms > 1000 {
+                counts = (counts.0.min(access.tokens.len()), counts.1.max(access.tokens.len()));
+            }
+        }
+        counts
+    }
+
+    #[test]
+    fn expired_tokens_go_long_before_the_limit() {
+        assert_eq!(count_tokens(100_000, 100), (100, 198));
+    }
+
+    #[test]
+    fn valid_tokens_go_only_near_the_limit() {
+        assert_eq!(count_tokens(160, 100), (100, 160));
+        assert_eq!(count_tokens(160, 1000), (1, 160));
     }
 
     #[test]
@@ -431,7 +466,7 @@ mod tests {
     #[test]
     fn permission_changes_apply_to_tokens_and_listeners() {
         let mut access = Access::new(true, None);
-        access.allow("token", "ann", "", 100, 0);
+        access.allow("token", "ann", "", 100);
         assert!(matches!(access.grpc_sender(&Some("token"), 0), Sender::Unknown), "unknown user");
         access.set_user("ann", Some(&["others".into(), "dev".into()]));
         access.set_role("dev", reads("dev:*:*"), None);
