@@ -19,7 +19,7 @@ _BYTES_PER_INSTANCE: Final = 2048
 """One with its usual metadata takes a quarter of this."""
 _BYTES_PER_TOKEN: Final = 8192
 """A checked token takes about 600 bytes. A script that logs in for each request leaves one each time."""
-_TOKENS_COUNT_MAX: Final = 100_000
+TOKENS_COUNT_MAX: Final = 100_000
 _LOG_SECONDS: Final = 5.0
 
 
@@ -30,7 +30,7 @@ def set_budgets(hub: "Hub", memory_bytes: int) -> None:
         listeners=memory_bytes // _BYTES_PER_LISTENER,
         subscriptions=memory_bytes // _BYTES_PER_LISTENER,
         instances=memory_bytes // _BYTES_PER_INSTANCE,
-        tokens=min(memory_bytes // _BYTES_PER_TOKEN, _TOKENS_COUNT_MAX),
+        tokens=min(memory_bytes // _BYTES_PER_TOKEN, TOKENS_COUNT_MAX),
     )
 
 
