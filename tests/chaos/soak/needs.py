@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.memory import find_levels, read_own_mib
+from chaos.soak.heap import read_allocated_mib
 from nacos_core.features.memory.rules import CHATTER_BYTES_MAX
 from support.cluster_process import ask, is_published, publish, read
 
@@ -29,6 +30,8 @@ class Sample(NamedTuple):
     stored_mib: float
     """The data with its history, as the member counts it. It grows by design, because history lasts for days."""
     other_memory_mib: float
+    other_allocated_mib: float
+    """The same without the free parts of the heap, which the fast load has left and which would hide a leak."""
     connections: float
     other_descriptors: float
     threads: int
@@ -44,6 +47,7 @@ class Sample(NamedTuple):
 
 RISES_MAX = {
     "other_memory_mib": 1,
+    "other_allocated_mib": 1,
     "connections": 10,  # clients move between the members
     "other_descriptors": 0,
     "threads": 0,
@@ -66,7 +70,8 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
     metrics, descriptors = ask(node, "GET", "/metrics").text, len(os.listdir(process / "fd"))
     connections = _read_gauge(metrics, "connections")
     stored_mib = (_read_gauge(metrics, "stored_bytes") + _read_gauge(metrics, "history_bytes")) / MIB
-    memory_mib, helpers_mib = read_own_mib(node.process.pid), _list_helpers(process)
+    memory_mib, allocated_mib = read_own_mib(node.process.pid), read_allocated_mib(node)
+    helpers_mib = _list_helpers(process)
     log_mib, audit_mib, snapshots_mib, disk_mib = (
         _sum_mib(node.data.rglob(pattern)) for pattern in ("*.log", "audit*.jsonl", "*snapshot*", "*")
     )
@@ -75,6 +80,7 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
         memory_mib=memory_mib,
         stored_mib=stored_mib,
         other_memory_mib=memory_mib - stored_mib,
+        other_allocated_mib=allocated_mib - stored_mib,
         connections=connections,
         other_descriptors=descriptors - connections,
         threads=len(os.listdir(process / "task")),
@@ -116,7 +122,7 @@ def find_growing(samples: Sequence[Sample]) -> list[str]:
 def describe_levels(samples: Sequence[Sample]) -> str:
     lines = ["lowest values of the last three quarters:"]
     for name in Sample._fields[1:]:
-        lines.append(f"  {name:<18}" + "".join(f"{level:8.1f}" for level in find_levels(_column(samples, name))))
+        lines.append(f"  {name:<20}" + "".join(f"{level:8.1f}" for level in find_levels(_column(samples, name))))
     return "\n".join(lines)
 
 

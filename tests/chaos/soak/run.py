@@ -17,6 +17,7 @@ from chaos.memory import find_levels, read_own_mib
 from chaos.run import check_departure, check_writes
 from chaos.security import Security
 from chaos.soak import needs, traffic
+from chaos.soak.heap import WITH_HEAP_REPORT
 from support.changes import INSTANCE
 from support.cluster_process import wait_ready
 from support.ordinary_site import make_cluster, start_site
@@ -68,7 +69,6 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
             run = _Run(site, applications, judge, collector)
             run.upgrade(new_python)
             run.fill_history()
-            run.restart()
             with join_cluster(cluster, security.without_tls(), judged_commands, 1, new_python) as delivery:
                 run.begin_watch()
                 while run.has_time(seconds):
@@ -118,7 +118,7 @@ class _Run:
         for node in self._cluster.nodes:
             self._site.play_day()
             node.stop()
-            node.use(python)
+            node.use(python, WITH_HEAP_REPORT if node is self._watched else "")
             node.arguments += ["--dns-port", str(self._dns_ports[node]), "--console-port", str(free_ports(1)[0])]
             node.arguments += ["--otlp-endpoint", f"http://127.0.0.1:{self._collector.port}"]
             node.launch()
@@ -150,15 +150,6 @@ class _Run:
         if fault := needs.judge_replacement(filled_mib, used_mib):
             self._announce(f"the run will fail: {fault}")
             self._judge.record_violation(self._applications.now(), fault)
-
-    def restart(self) -> None:
-        """Restart the members in turn. The fast load has left free memory in them, which would hide a leak."""
-        self._begin_fault("a rolling restart")
-        for node in self._cluster.nodes:
-            node.stop()
-            node.launch()
-            wait_ready(node)
-        self._end_fault()
 
     def begin_watch(self) -> None:
         self._announce("the watch begins")
