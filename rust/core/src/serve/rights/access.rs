@@ -171,7 +171,7 @@ impl Access {
         self.tokens.retain(|_, token| *token.user != *user);
     }
 
-    /// Remove the expired tokens whenever the table has doubled, and all tokens if it stays nearly full. Nobody is
+    /// Remove the expired tokens whenever the table has doubled, and all tokens if it stays nearly full. No user is
     /// logged out by that: Python checks a token that is missing here.
     fn evict_tokens(&mut self, count_max: usize, now_ms: u64) {
         if self.tokens.len() < (2 * self.kept_tokens_count).min(count_max) {
