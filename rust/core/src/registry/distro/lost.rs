@@ -6,49 +6,18 @@
 //! the others have forgotten the removal.
 
 use super::super::Registry;
-use super::super::digest::Digest;
 use super::super::history::{Actor, Reason};
 use super::super::key::KeyParts;
 use super::super::model::{Instance, Publisher};
 use super::Distro;
 use super::owners::THIS_NODE;
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
-use super::stamp::Stamp;
 use super::visibility::visible;
 
 /// How long after a withdrawal the owner of the same instance may turn out to be lost. Silence shows after 3 s.
 const WITHDRAWN_MS: u64 = 10_000;
 
-/// A publication that this node has dropped, because one of its own lists the same instances.
-///
-/// Each node drops its copy when it sees both. One that looks only after the client's next write keeps the copy.
-#[derive(Debug)]
-pub(super) struct Replaced {
-    successor: u32,
-    /// Of the successor, at the time of the drop.
-    revision: u64,
-    key: Digest,
-    removal: Removal,
-}
-
 impl Distro {
-    /// Send the removals of the dropped publications whose successors have changed since.
-    fn announce_replaced(&mut self, now_ms: u64) {
-        for each in std::mem::take(&mut self.moves.replaced) {
-            let is_unchanged = |stamp: &Stamp| (stamp.owner, stamp.revision) == (THIS_NODE, each.revision);
-            if !self.stamp(each.successor).is_some_and(is_unchanged) {
-                self.announce_removal(each.key, each.removal);
-            } else if now_ms.abs_diff(each.removal.removed_ms) < WITHDRAWN_MS {
-                self.moves.replaced.push(each);
-            }
-        }
-    }
-
-    fn announce_removal(&mut self, key: Digest, removal: Removal) {
-        self.removals.insert(key, removal);
-        self.changes.pass_on_removal(key);
-    }
-
     fn is_lost(&self, owner: u32) -> bool {
         let name = &self.owners.get(owner).name;
         let is_absent = |present: &[(String, u64)]| !present.iter().any(|(id, number)| name.is((id, *number)));
@@ -132,9 +101,6 @@ impl Registry {
     /// Remove the publications of lost owners that list an instance which a client of this node has withdrawn.
     pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut() else { return };
-        if !distro.is_stopping {
-            distro.announce_replaced(now_ms);
-        }
         distro.moves.withdrawn.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms + WITHDRAWN_MS));
         let Some(distro) = self.distro.as_deref().filter(|it| !it.is_stopping) else { return };
         let links = distro.moves.withdrawn.keys().copied();
@@ -144,41 +110,26 @@ impl Registry {
         }
     }
 
-    /// Note a publication that this node is about to drop, because its client has registered everything again here.
-    pub(super) fn note_replaced(&mut self, link: u32, now_ms: u64) {
-        let may_tell = |distro: &&Distro| !distro.is_standalone && distro.may_withdraw(link, now_ms);
-        let Some(distro) = self.distro.as_deref().filter(may_tell) else { return };
-        let Some(successor) = self.duplicates(link).into_iter().find(|of| distro.is_own(*of)) else { return };
-        let (revision, key) = (distro.stamps[successor as usize].revision, self.record_key(link));
-        if let (Some(removal), Some(distro)) = (self.removal_for_owner(link, now_ms), &mut self.distro) {
-            distro.moves.replaced.push(Replaced { successor, revision, key, removal });
-        }
-    }
-
     fn remove_for_owners(&mut self, links: Vec<u32>, now_ms: u64) {
         for link in links {
-            let (key, Some(removal)) = (self.record_key(link), self.removal_for_owner(link, now_ms)) else { continue };
+            let (record_key, publication) = (self.record_key(link), self.publications.get(link));
+            let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { continue };
             let Some(distro) = self.distro.as_deref_mut() else { return };
-            distro.announce_removal(key, removal);
+            let stamp = distro.stamps[link as usize];
+            let removal = Removal {
+                service: self.services.get(publication.subject).key.clone(),
+                publisher: PublisherId::Connection(number),
+                owner: distro.owners.get(stamp.owner).name.clone(),
+                epoch: stamp.epoch,
+                revision: stamp.revision + 1,
+                last_seen_ms: EXPLICIT_REMOVAL | now_ms,
+                removed_ms: now_ms,
+            };
+            distro.removals.insert(record_key, removal);
+            distro.changes.pass_on_removal(record_key);
             let publisher = self.discard_publication(link, now_ms);
             self.retire_publisher(publisher, now_ms);
         }
-    }
-
-    /// Return the removal that the owner of a remote connection's publication would write.
-    fn removal_for_owner(&self, link: u32, now_ms: u64) -> Option<Removal> {
-        let (distro, publication) = (self.distro.as_deref()?, self.publications.get(link));
-        let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { return None };
-        let stamp = distro.stamps[link as usize];
-        Some(Removal {
-            service: self.services.get(publication.subject).key.clone(),
-            publisher: PublisherId::Connection(number),
-            owner: distro.owners.get(stamp.owner).name.clone(),
-            epoch: stamp.epoch,
-            revision: stamp.revision + 1,
-            last_seen_ms: EXPLICIT_REMOVAL | now_ms,
-            removed_ms: now_ms,
-        })
     }
 
     fn lost_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {

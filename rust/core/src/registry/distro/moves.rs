@@ -7,7 +7,6 @@ use super::super::Registry;
 use super::super::history::{Actor, Reason};
 use super::super::model::{Publisher, PublisherRef};
 use super::Distro;
-use super::lost::Replaced;
 use super::owners::THIS_NODE;
 use super::removals::EXPLICIT_REMOVAL;
 use super::visibility::same_instance;
@@ -27,8 +26,6 @@ pub(super) struct Moves {
     kept: BTreeMap<u32, Kept>,
     /// Publications of other owners with an instance that was withdrawn here, and until when that counts.
     pub(super) withdrawn: BTreeMap<u32, Option<u64>>,
-    /// Publications of other owners that this node has lately dropped, and that other nodes may still have.
-    pub(super) replaced: Vec<Replaced>,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -133,7 +133,6 @@ impl Registry {
             is_remote && instances > 0 && distro.stamps[*link as usize].hidden_count as usize == instances
         };
         let replaced: Vec<u32> = links.into_iter().filter(is_replaced).collect();
-        replaced.iter().for_each(|link| self.note_replaced(*link, now_ms));
         self.discard_publications(&replaced, now_ms);
         replaced.len()
     }

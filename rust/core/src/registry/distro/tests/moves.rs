@@ -169,33 +169,6 @@ fn deregistration_without_a_majority_needs_an_ended_owner_and_no_pause() {
 }
 
 #[test]
-fn node_that_has_not_yet_dropped_a_replaced_publication_learns_of_its_withdrawal() {
-    let omit: fn(&mut Registry) = |b| register(b, 1, "10.0.0.2", NOW_MS + 3);
-    let deregister: fn(&mut Registry) = |b| assert!(b.withdraw(&Publisher::Connection(1), KEY, NOW_MS + 3));
-    let close: fn(&mut Registry) = |b| b.close_connection(1, NOW_MS + 3);
-    for (write, listed) in [(omit, &["10.0.0.2"][..]), (deregister, &[]), (close, &[])] {
-        let (mut a, mut b, mut c) = (node("a"), node("b"), node("c"));
-        register(&mut a, 1, "10.0.0.1", NOW_MS);
-        let registration = changes(&mut a);
-        for registry in [&mut b, &mut c] {
-            registry.distro_apply(&registration, NOW_MS).unwrap();
-        }
-        register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
-        replicate(&mut b, &mut c, NOW_MS + 1);
-        b.distro_set_present(vec![("a".into(), 2), ("c".into(), 1)]);
-        assert_eq!(b.distro_drop_replaced(("a", 1), NOW_MS + 2), 1);
-        b.distro_end_moves(NOW_MS + 2);
-        assert!(!b.distro_has_changes(), "a restart alone causes no removals");
-        write(&mut b);
-        replicate(&mut b, &mut c, NOW_MS + 3);
-        assert_eq!(c.distro_drop_replaced(("a", 1), NOW_MS + 4), 0);
-        b.distro_end_moves(NOW_MS + 1000);
-        replicate(&mut b, &mut c, NOW_MS + 1000);
-        assert_eq!(listed_ips(&mut c), listed);
-    }
-}
-
-#[test]
 fn deregistration_long_before_a_crash_leaves_the_grace_period() {
     let (mut b, _) = withdrawn_elsewhere();
     b.distro_set_present(vec![("c".into(), 1)]);
