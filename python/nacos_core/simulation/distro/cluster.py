@@ -110,7 +110,11 @@ class Cluster:
     def _set_members(self, members: tuple[str, ...]) -> None:
         self.members = members
         for process in self.processes():
-            process.handle_event(MembersListed(members, members))
+            process.run(self._list_members, process)
+
+    def _list_members(self, process: Process) -> None:
+        # The list of this moment: a list that has waited during a stall could arrive after a newer one.
+        process.handle_event(MembersListed(self.members, self.members))
 
     def restart_later(self, host: Host, delay_seconds: float) -> None:
         """Restart a host after a delay."""

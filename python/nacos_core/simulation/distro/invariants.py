@@ -20,6 +20,8 @@ LOOK_SECONDS: Final = 0.5
 SERVE_SLACK_SECONDS: Final = 1.5
 PROMPT_SECONDS: Final = 0.1
 """Maximum time for a change over links without faults, plus the delay of the link."""
+REROUTE_SECONDS: Final = limits.DISTRO_HEARTBEAT_SECONDS + 0.5
+"""Nodes learn from a heartbeat that a link works again. Until then they use a detour, which may be broken."""
 REPAIR_SECONDS: Final = 2 * limits.DISTRO_VERIFY_SECONDS + 3.0
 """Maximum time until lost changes are repaired by verification after the end of a fault."""
 SILENT_SECONDS: Final = limits.DISTRO_HEARTBEAT_SECONDS + 1.0
@@ -236,7 +238,8 @@ class Invariants:
             return live.since
         good_since = self._cluster.network.good_since(process, live.process)
         profile = self._cluster.network.links.profile
-        if max(good_since, process.served_at or 0.0) <= live.since and live.process.machine.is_serving:
+        routed_since = max(good_since + REROUTE_SECONDS, process.served_at or 0.0)
+        if routed_since <= live.since and live.process.machine.is_serving:
             return live.since + PROMPT_SECONDS + profile.delay_max_seconds
         if self._timeline.now > self._cluster.lossy_until + LOSS_SECONDS:
             # Another fault may break the detour that the nodes use, even if an older path remains.
