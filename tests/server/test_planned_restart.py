@@ -203,6 +203,35 @@ def test_instance_that_is_deregistered_after_a_crash_leaves_the_lists(has_regist
     play(story)
 
 
+@pytest.mark.parametrize("next_member", [0, 1])
+def test_instance_that_is_deregistered_around_a_restart_leaves_the_lists(next_member) -> None:
+    """The members drop the old records at different moments, and some of the deregistrations come between them."""
+    services = [f"orders-{number}" for number in range(40)]
+
+    async def story(nodes: Nodes) -> None:
+        *others, crashing = await by_role(nodes)
+        async with (
+            open_application(nodes.wiring, "before", [crashing]) as before,
+            open_application(nodes.wiring, "after", [others[next_member]]) as after,
+        ):
+            for service in services:
+                await before.naming.register(service, "10.0.0.1", 80)
+            await trio.sleep(1)
+            nodes.kill(crashing)
+            nodes.separate("before", crashing)
+            await trio.sleep(0.1)
+            for service in services:
+                await after.naming.register(service, "10.0.0.1", 80)
+            nodes.machines[crashing].start()
+            for service in services:
+                await after.naming.deregister(service, "10.0.0.1", 80)
+                await trio.sleep(0.05)
+            await trio.sleep(4)
+            assert [(name, service) for name in NAMES for service in services if nodes.listed(name, service)] == []
+
+    play(story)
+
+
 @pytest.mark.parametrize(("fault", "expected"), [("crash", []), ("stop", []), ("partition", ["10.0.0.1"])])
 def test_deregistration_without_a_majority_counts_if_the_former_member_has_ended(fault, expected) -> None:
     """Behind a partition, another worker with the same address may be alive."""

@@ -14,7 +14,7 @@ from simulation.distro_mutants import MUTANTS, Mutant
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of
 from support.slow import slow_after
 
-SEEDS = range(1, 31)
+SEEDS = range(1, 251)
 CLEAN_SEEDS_COUNT = 5
 WORLDS = worlds_of(MUTANTS)
 

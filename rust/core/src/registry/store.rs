@@ -30,6 +30,7 @@ impl Registry {
             self.check_kind(key, ephemeral, now_ms)?;
         }
         self.keep_drained(publisher, key, &mut instances, now_ms);
+        self.note_rewrite(publisher, key, &instances);
         let mut predecessors = self.find_predecessors(publisher, key);
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
         predecessors.extend(self.find_predecessors(publisher, key));
@@ -77,6 +78,7 @@ impl Registry {
     /// Remove the publication of `publisher` in a service, whatever instances it has. Return false if there is none.
     pub fn withdraw(&mut self, publisher: &Publisher, key: KeyParts<'_>, now_ms: u64) -> bool {
         let Some(link) = self.find_publication(publisher.borrowed(), key) else { return false };
+        self.note_rewrite(publisher, key, &[]);
         let predecessors = self.find_predecessors(publisher, key);
         let owner = self.remove_publication(link, EXPLICIT_REMOVAL, now_ms);
         self.note_omissions(predecessors);

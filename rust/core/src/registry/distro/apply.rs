@@ -68,6 +68,9 @@ impl Registry {
                 applied.applied += 1;
                 continue;
             }
+            if let (true, None, Some(link)) = (comparison.is_received_newer, &record.instances, comparison.link) {
+                self.stop_keeping(link, now_ms);
+            }
             applied.older += 1;
             if comparison.is_local_newer && ours.is_below(DISTRO_BATCH_BYTES_MAX) {
                 self.append_local_version(&comparison, &mut ours);

@@ -2,15 +2,16 @@
 //! come to this node and has withdrawn the instance here. It would otherwise be listed for the whole grace period.
 //!
 //! This node writes the removal in the name of the owner, one revision after the record, and sends it to the others
-//! like a change of its own. An owner that is alive ignores it. Its record then returns with the first comparison after
-//! the others have forgotten the removal.
+//! like a change of its own. An owner that is alive ignores it while the connection is open. Its record then returns
+//! with the first comparison after the others have forgotten the removal.
 
 use super::super::Registry;
+use super::super::digest::Digest;
 use super::super::history::{Actor, Reason};
 use super::super::key::KeyParts;
 use super::super::model::{Instance, Publisher};
 use super::Distro;
-use super::owners::THIS_NODE;
+use super::owners::{OwnerName, THIS_NODE};
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
 use super::visibility::visible;
 
@@ -19,17 +20,29 @@ const WITHDRAWN_MS: u64 = 10_000;
 
 impl Distro {
     fn is_lost(&self, owner: u32) -> bool {
-        let name = &self.owners.get(owner).name;
-        let is_absent = |present: &[(String, u64)]| !present.iter().any(|(id, number)| name.is((id, *number)));
-        owner != THIS_NODE && self.present.as_deref().is_some_and(is_absent)
+        owner != THIS_NODE && self.is_absent(&self.owners.get(owner).name)
     }
 
-    /// Return whether a client of this node may withdraw a publication of another owner. Without a majority, that owner
-    /// must have ended: one behind a partition may have another client with the same address.
+    pub(super) fn is_absent(&self, owner: &OwnerName) -> bool {
+        self.present.as_deref().is_some_and(|present| !present.iter().any(|(id, number)| owner.is((id, *number))))
+    }
+
+    /// Return whether a client of this node may withdraw a publication of another owner.
     fn may_withdraw(&self, link: u32, now_ms: u64) -> bool {
         let Some(stamp) = self.stamp(link).filter(|stamp| self.is_lost(stamp.owner)) else { return false };
-        let has_ended = self.ended.iter().any(|id| **id == *self.owners.get(stamp.owner).name.node_id);
+        self.may_remove_for(&self.owners.get(stamp.owner).name, now_ms)
+    }
+
+    /// Return whether this node may write a removal in the name of a lost owner. Without a majority, that owner must
+    /// have ended: one behind a partition may have another client with the same address.
+    pub(super) fn may_remove_for(&self, owner: &OwnerName, now_ms: u64) -> bool {
+        let has_ended = self.ended.iter().any(|id| **id == *owner.node_id);
         self.awareness.is_current(now_ms) || (has_ended && !self.awareness.is_report_missing(now_ms))
+    }
+
+    pub(super) fn announce_removal(&mut self, key: Digest, removal: Removal) {
+        self.removals.insert(key, removal);
+        self.changes.pass_on_removal(key);
     }
 }
 
@@ -112,24 +125,27 @@ impl Registry {
 
     fn remove_for_owners(&mut self, links: Vec<u32>, now_ms: u64) {
         for link in links {
-            let (record_key, publication) = (self.record_key(link), self.publications.get(link));
-            let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { continue };
+            let (key, Some(removal)) = (self.record_key(link), self.removal_for_owner(link, now_ms)) else { continue };
             let Some(distro) = self.distro.as_deref_mut() else { return };
-            let stamp = distro.stamps[link as usize];
-            let removal = Removal {
-                service: self.services.get(publication.subject).key.clone(),
-                publisher: PublisherId::Connection(number),
-                owner: distro.owners.get(stamp.owner).name.clone(),
-                epoch: stamp.epoch,
-                revision: stamp.revision + 1,
-                last_seen_ms: EXPLICIT_REMOVAL | now_ms,
-                removed_ms: now_ms,
-            };
-            distro.removals.insert(record_key, removal);
-            distro.changes.pass_on_removal(record_key);
-            let publisher = self.discard_publication(link, now_ms);
-            self.retire_publisher(publisher, now_ms);
+            distro.announce_removal(key, removal);
+            self.discard_publications(&[link], now_ms);
         }
+    }
+
+    /// Return the removal that the owner of a remote connection's publication would write.
+    pub(super) fn removal_for_owner(&self, link: u32, now_ms: u64) -> Option<Removal> {
+        let (distro, publication) = (self.distro.as_deref()?, self.publications.get(link));
+        let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { return None };
+        let stamp = distro.stamps[link as usize];
+        Some(Removal {
+            service: self.services.get(publication.subject).key.clone(),
+            publisher: PublisherId::Connection(number),
+            owner: distro.owners.get(stamp.owner).name.clone(),
+            epoch: stamp.epoch,
+            revision: stamp.revision + 1,
+            last_seen_ms: EXPLICIT_REMOVAL | now_ms,
+            removed_ms: now_ms,
+        })
     }
 
     fn lost_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
@@ -144,11 +160,11 @@ impl Registry {
         links.filter(|link| self.is_remote(*link)).filter(has_address).collect()
     }
 
-    fn is_remote(&self, link: u32) -> bool {
+    pub(super) fn is_remote(&self, link: u32) -> bool {
         matches!(self.publishers.get(self.publications.get(link).owner).publisher, Publisher::Remote { .. })
     }
 
-    fn is_listed(&self, link: u32) -> bool {
+    pub(super) fn is_listed(&self, link: u32) -> bool {
         visible(&self.publications, self.distro.as_deref(), link).next().is_some()
     }
 }

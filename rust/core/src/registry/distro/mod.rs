@@ -29,6 +29,7 @@ mod ownership;
 mod record;
 mod rekey;
 mod removals;
+mod replaced;
 mod rules;
 mod stamp;
 mod tree;

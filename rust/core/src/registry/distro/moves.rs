@@ -9,6 +9,7 @@ use super::super::model::{Publisher, PublisherRef};
 use super::Distro;
 use super::owners::THIS_NODE;
 use super::removals::EXPLICIT_REMOVAL;
+use super::replaced::Replaced;
 use super::visibility::same_instance;
 use crate::limits::DISTRO_MOVED_MS;
 use std::collections::BTreeMap;
@@ -26,6 +27,7 @@ pub(super) struct Moves {
     kept: BTreeMap<u32, Kept>,
     /// Publications of other owners with an instance that was withdrawn here, and until when that counts.
     pub(super) withdrawn: BTreeMap<u32, Option<u64>>,
+    pub(super) replaced: Replaced,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -113,6 +115,7 @@ impl Registry {
     /// the latter. Only a current node can know that a client has not returned. Call this every second.
     pub fn distro_end_moves(&mut self, now_ms: u64) -> usize {
         self.remove_withdrawn(now_ms);
+        self.announce_replaced(now_ms);
         let Some(distro) = self.distro.as_deref_mut() else { return 0 };
         let grace_ms = distro.moves.grace_ms;
         distro.moves.redirected.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms.saturating_add(grace_ms)));
@@ -139,6 +142,13 @@ impl Registry {
             }
         }
         lost
+    }
+
+    /// End the wait for the client of a kept publication: another node has removed it in the name of this one.
+    pub(super) fn stop_keeping(&mut self, link: u32, now_ms: u64) {
+        if let Some(kept) = self.distro.as_deref_mut().and_then(|distro| distro.moves.kept.get_mut(&link)) {
+            *kept = Kept { due_ms: now_ms, has_returned: true };
+        }
     }
 
     /// Remove kept publications with an instance of this publication: the client has connected to this node again.
@@ -190,7 +200,9 @@ impl Registry {
         if stamp.is_none_or(|stamp| stamp.hidden_count == 0) {
             return;
         }
-        let replacements = self.duplicates(link);
+        let mut replacements = self.duplicates(link);
+        // One that is hidden itself would return at nodes that have already dropped it.
+        replacements.retain(|of| self.is_listed(*of));
         if let Some(distro) = self.distro.as_deref_mut() {
             replacements.into_iter().for_each(|replacement| distro.changes.pass_on(replacement));
         }
@@ -222,6 +234,7 @@ impl Moves {
     pub(super) fn forget(&mut self, link: u32) {
         self.kept.remove(&link);
         self.withdrawn.remove(&link);
+        self.replaced.forget(link);
     }
 
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
@@ -229,5 +242,6 @@ impl Moves {
         let waits = self.redirected.values_mut().chain(self.withdrawn.values_mut()).flatten();
         let times = waits.chain(self.kept.values_mut().map(|kept| &mut kept.due_ms));
         times.for_each(|time_ms| *time_ms = time_ms.saturating_add_signed(by_ms));
+        self.replaced.clock_stepped(by_ms);
     }
 }

@@ -120,24 +120,7 @@ impl Registry {
         dropped.len()
     }
 
-    /// Remove the connections' publications of an earlier incarnation if all their instances were registered again.
-    /// Otherwise these instances would appear again when the newer publications are removed. Return the number of
-    /// removed records.
-    pub fn distro_drop_replaced(&mut self, owner: (&str, u64), now_ms: u64) -> usize {
-        let links = self.links_of_other(owner);
-        let Some(distro) = self.distro.as_deref() else { return 0 };
-        let is_replaced = |link: &u32| {
-            let publication = self.publications.get(*link);
-            let is_remote = matches!(self.publishers.get(publication.owner).publisher, Publisher::Remote { .. });
-            let instances = publication.value.entries.as_slice().len();
-            is_remote && instances > 0 && distro.stamps[*link as usize].hidden_count as usize == instances
-        };
-        let replaced: Vec<u32> = links.into_iter().filter(is_replaced).collect();
-        self.discard_publications(&replaced, now_ms);
-        replaced.len()
-    }
-
-    fn discard_publications(&mut self, links: &[u32], now_ms: u64) {
+    pub(super) fn discard_publications(&mut self, links: &[u32], now_ms: u64) {
         for link in links {
             let publisher = self.discard_publication(*link, now_ms);
             self.retire_publisher(publisher, now_ms);
@@ -179,7 +162,7 @@ impl Registry {
     }
 
     /// Return the records of an owner, or none if the owner is this node.
-    fn links_of_other(&self, owner: (&str, u64)) -> Vec<u32> {
+    pub(super) fn links_of_other(&self, owner: (&str, u64)) -> Vec<u32> {
         let Some(distro) = self.distro.as_deref() else { return Vec::new() };
         let slot = distro.owners.find(owner).filter(|slot| *slot != THIS_NODE);
         slot.map(|slot| distro.links_of(slot).collect()).unwrap_or_default()

@@ -3,8 +3,6 @@
 
 use super::super::Registry;
 use super::super::digest::Digester;
-use super::hash::PublisherKey;
-use super::removals::PublisherId;
 use super::tree::Tree;
 
 impl Registry {
@@ -31,15 +29,7 @@ impl Registry {
             owner.hash = digester.owner(&owner.name.node_id, owner.name.incarnation);
             owner.tree = Tree::default();
         }
-        let new_keys = distro.removals.rekey(|removal| {
-            let service = digester.service(removal.service.parts());
-            let owner = digester.owner(&removal.owner.node_id, removal.owner.incarnation);
-            let publisher = match &removal.publisher {
-                PublisherId::Connection(number) => PublisherKey::Connection(owner, *number),
-                PublisherId::Address(ip, port) => PublisherKey::Address(ip, *port),
-            };
-            digester.record_key(service, publisher)
-        });
+        let new_keys = distro.removals.rekey(|removal| removal.key(digester));
         for key in distro.changes.removal_keys_mut() {
             *key = new_keys.get(&*key).copied().unwrap_or(*key);
         }

@@ -1,7 +1,8 @@
 //! Removed records. They are remembered for a while, so that a late message does not restore them.
 
 use super::super::ResourceKey;
-use super::super::digest::Digest;
+use super::super::digest::{Digest, Digester};
+use super::hash::PublisherKey;
 use super::owners::OwnerName;
 use crate::limits::{DISTRO_REMOVAL_MS, DISTRO_REMOVALS_COUNT_MAX};
 use foldhash::fast::FixedState;
@@ -32,6 +33,19 @@ pub(in super::super) struct Removal {
     pub(super) last_seen_ms: u64,
     /// Wall time at which this node learned of the removal.
     pub(super) removed_ms: u64,
+}
+
+impl Removal {
+    /// Return the key of the removed record.
+    pub(super) fn key(&self, digester: &mut Digester) -> Digest {
+        let service = digester.service(self.service.parts());
+        let owner = digester.owner(&self.owner.node_id, self.owner.incarnation);
+        let publisher = match &self.publisher {
+            PublisherId::Connection(number) => PublisherKey::Connection(owner, *number),
+            PublisherId::Address(ip, port) => PublisherKey::Address(ip, *port),
+        };
+        digester.record_key(service, publisher)
+    }
 }
 
 /// Flag of explicit removals. Later heartbeats do not cancel such a removal, only a later registration does.

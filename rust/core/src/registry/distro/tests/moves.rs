@@ -124,6 +124,40 @@ fn clock_steps_do_not_change_the_grace_period() {
 }
 
 #[test]
+fn end_of_a_move_brings_back_no_dropped_registration() {
+    let (mut a, mut b) = redirected();
+    let mut ended = node("c");
+    a.close_connection(1, NOW_MS + 1);
+    register(&mut ended, 1, "10.0.0.1", NOW_MS + 2);
+    let registration = changes(&mut ended);
+    for registry in [&mut a, &mut b] {
+        registry.distro_apply(&registration, NOW_MS + 2).unwrap();
+    }
+    register(&mut b, 1, "10.0.0.1", NOW_MS + 3);
+    replicate(&mut b, &mut a, NOW_MS + 3);
+    assert_eq!(b.distro_drop_replaced(("c", 1), NOW_MS + 4), 1);
+    a.distro_end_moves(NOW_MS + 4);
+    a.distro_end_moves(NOW_MS + 4 + DISTRO_MOVED_MS);
+    replicate(&mut a, &mut b, NOW_MS + 4 + DISTRO_MOVED_MS);
+    assert_eq!(b.distro_publishers(KEY).len(), 1);
+}
+
+#[test]
+fn owner_accepts_a_removal_in_its_name_only_for_a_closed_connection() {
+    for (is_closed, listed_count) in [(true, 0), (false, 1)] {
+        let (mut a, mut b) = redirected();
+        if is_closed {
+            a.close_connection(1, NOW_MS + 1);
+        }
+        b.distro_set_present(Vec::new());
+        b.remove_lost(KEY, ("10.0.0.1", 80), NOW_MS + 2);
+        replicate(&mut b, &mut a, NOW_MS + 2);
+        assert_eq!(a.distro_end_moves(NOW_MS + 3), 0);
+        assert_eq!(listed_ips(&mut a).len(), listed_count);
+    }
+}
+
+#[test]
 fn standalone_node_keeps_nothing() {
     let mut alone = Registry::new([7; 16]);
     alone.distro_open_standalone("a", 1).unwrap();
@@ -165,6 +199,81 @@ fn deregistration_without_a_majority_needs_an_ended_owner_and_no_pause() {
         b.distro_set_ended(vec![ended.into()]);
         b.distro_end_moves(NOW_MS + 4000 + paused_ms);
         assert_eq!(listed_ips(&mut b).len(), listed_count, "{ended}, {paused_ms}");
+    }
+}
+
+/// The client of the node "a" has registered again at "b", and "a" has restarted. Only "b" has dropped the old record.
+fn replaced_after_restart() -> (Registry, Registry) {
+    let (mut a, mut b, mut c) = (node("a"), node("b"), node("c"));
+    register(&mut a, 1, "10.0.0.1", NOW_MS);
+    let registration = changes(&mut a);
+    for registry in [&mut b, &mut c] {
+        registry.distro_apply(&registration, NOW_MS).unwrap();
+    }
+    register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
+    replicate(&mut b, &mut c, NOW_MS + 1);
+    b.distro_set_present(vec![("a".into(), 2), ("c".into(), 1)]);
+    assert_eq!(b.distro_drop_replaced(("a", 1), NOW_MS + 2), 1);
+    (b, c)
+}
+
+fn deregister(registry: &mut Registry) {
+    assert!(registry.withdraw(&Publisher::Connection(1), KEY, NOW_MS + 3));
+}
+
+/// Return whether a node sends a removal at this time, after its own changes.
+fn sends_removal(registry: &mut Registry, now_ms: u64) -> bool {
+    registry.distro_take_changes(usize::MAX);
+    registry.distro_end_moves(now_ms);
+    registry.distro_has_changes()
+}
+
+#[test]
+fn node_that_has_not_yet_dropped_a_replaced_publication_learns_of_its_withdrawal() {
+    let omit: fn(&mut Registry) = |b| register(b, 1, "10.0.0.2", NOW_MS + 3);
+    for (write, listed) in [(omit, &["10.0.0.2"][..]), (deregister, &[])] {
+        let (mut b, mut c) = replaced_after_restart();
+        write(&mut b);
+        replicate(&mut b, &mut c, NOW_MS + 3);
+        assert_eq!(c.distro_drop_replaced(("a", 1), NOW_MS + 4), 0);
+        b.distro_end_moves(NOW_MS + 45_000);
+        replicate(&mut b, &mut c, NOW_MS + 45_000);
+        assert_eq!(listed_ips(&mut c), listed);
+    }
+}
+
+#[test]
+fn replaced_publication_is_not_announced_without_a_withdrawal() {
+    let repeat: fn(&mut Registry) = |b| register(b, 1, "10.0.0.1", NOW_MS + 3);
+    let close_and_reuse_the_link: fn(&mut Registry) = |b| {
+        b.close_connection(1, NOW_MS + 3);
+        register(b, 1, "10.0.0.2", NOW_MS + 3);
+        deregister(b);
+    };
+    for write in [|_: &mut Registry| (), repeat, close_and_reuse_the_link] {
+        let (mut b, _) = replaced_after_restart();
+        write(&mut b);
+        assert!(!sends_removal(&mut b, NOW_MS + 1000));
+    }
+}
+
+#[test]
+fn withdrawal_of_a_replaced_publication_waits_until_the_node_is_current() {
+    let (mut b, _) = replaced_after_restart();
+    b.distro_report_state(false, NOW_MS + 2, 3000);
+    deregister(&mut b);
+    assert!(!sends_removal(&mut b, NOW_MS + 1000));
+    b.distro_report_state(true, NOW_MS + 2000, 3000);
+    assert!(sends_removal(&mut b, NOW_MS + 2000));
+}
+
+#[test]
+fn replaced_publication_is_forgotten_after_a_minute_or_when_its_owner_answers() {
+    for (incarnation, after_ms) in [(2, 61_000), (1, 1000)] {
+        let (mut b, _) = replaced_after_restart();
+        b.distro_set_present(vec![("a".into(), incarnation), ("c".into(), 1)]);
+        deregister(&mut b);
+        assert!(!sends_removal(&mut b, NOW_MS + after_ms), "{incarnation}");
     }
 }
 
