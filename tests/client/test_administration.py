@@ -155,7 +155,16 @@ def test_callback_that_calls_the_client_fails_instead_of_hanging(client):
 
 def test_backup_is_saved_into_memory(client):
     file = io.BytesIO()
-    assert client.backups.save(file).size_bytes == len(file.getvalue()) > 0
+    assert client.backups.save(file).size_bytes == len(file.read()) > 0
+
+
+def test_backup_needs_an_empty_file_that_it_can_read(client, tmp_path):
+    used = io.BytesIO(b"older")
+    with pytest.raises(nacos_core.SettingsError, match="already has 5 bytes"):
+        client.backups.save(used)
+    assert used.read() == b"older"
+    with (tmp_path / "backup").open("wb") as file, pytest.raises(nacos_core.SettingsError, match=r"open with `w\+b`"):
+        client.backups.save(file)
 
 
 def test_errors_name_arguments_instead_of_options(client, tmp_path):

@@ -42,16 +42,18 @@ class Backups:
         """Download a backup and verify it.
 
         Args:
-            file: a path, which is replaced once the backup is complete, or an empty file that is open with ``w+b``.
+            file: a path, which is replaced once the backup is complete, or an empty file that is open with ``w+b``,
+                such as an ``io.BytesIO``. That file is rewound at the end.
             data_key_file: accept only a backup that is encrypted with one of these keys.
             progress: counts bytes.
         """
         keys = None if data_key_file is None else load_keys(Path(data_key_file))
-        with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
+        with _open(Path(file)) if isinstance(file, str | os.PathLike) else _accept(file) as target:
             try:
                 size_bytes = await download_backup(self._remote.admin, target, progress)
                 target.seek(0)
                 description = verify(target)
+                target.seek(0)
             except NotFound as error:
                 raise NotSupported(str(error)) from None
             except BackupRefused as error:
@@ -63,6 +65,16 @@ class Backups:
         if not description.is_current:
             warn("this server knows no leader: the backup may lack the latest changes of other members")
         return Backup(size_bytes, description)
+
+
+def _accept(file: IO[bytes]) -> AbstractContextManager[IO[bytes]]:
+    if not (file.readable() and file.writable() and file.seekable()):
+        raise SettingsError("`file` must be open with `w+b`, because the backup is read again for its check")
+    position, size_bytes = file.tell(), file.seek(0, os.SEEK_END)
+    if size_bytes:
+        file.seek(position)
+        raise SettingsError(f"`file` already has {size_bytes} bytes: pass an empty file, or a path")
+    return nullcontext(file)
 
 
 def _open(path: Path) -> AbstractContextManager[IO[bytes]]:
