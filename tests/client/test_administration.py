@@ -4,6 +4,7 @@ import inspect
 import io
 import subprocess
 import sys
+import tempfile
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
 
@@ -165,6 +166,23 @@ def test_backup_needs_an_empty_file_that_it_can_read(client, tmp_path):
     assert used.read() == b"older"
     with (tmp_path / "backup").open("wb") as file, pytest.raises(nacos_core.SettingsError, match=r"open with `w\+b`"):
         client.backups.save(file)
+
+
+def test_refused_backup_leaves_the_file_empty_for_another_try(client, tmp_path):
+    assert cli.main(["key", "new", str(tmp_path / "key")]) == 0
+    file = io.BytesIO()
+    with pytest.raises(nacos_core.NacosCoreError, match="is not encrypted, so it was not kept"):
+        client.backups.save(file, data_key_file=tmp_path / "key")
+    assert file.getvalue() == b""
+    assert client.backups.save(file).size_bytes == len(file.read()) > 0
+
+
+def test_file_in_text_mode_is_refused(client, tmp_path):
+    with tempfile.NamedTemporaryFile("w+", dir=tmp_path) as wrapped:
+        for save in (client.backups.save, client.config.export_archive):
+            for file in (io.StringIO(), wrapped):
+                with pytest.raises(nacos_core.SettingsError, match="open for text"):
+                    save(file)
 
 
 def test_errors_name_arguments_instead_of_options(client, tmp_path):

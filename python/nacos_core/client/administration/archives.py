@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
 
-from nacos_core.client.administration.files import check_target, read_bytes
+from nacos_core.client.administration.files import check_binary, check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote
@@ -39,12 +39,17 @@ async def export(
     finished: bool,
 ) -> int:
     """Write an archive, and return its size in bytes."""
-    with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
+    with _open(Path(file)) if isinstance(file, str | os.PathLike) else _accept(file) as target:
         if not [each async for each in remote.configs.search(data_id=data_id, group=group, count=1)]:
             if missing := await explain_missing(remote, remote.namespace):
                 raise NotFound(missing)
             warn(f"no configuration in namespace {remote.namespace} matches")
         return await remote.configs.export(target, data_id=data_id, group=group, finished=finished, progress=progress)
+
+
+def _accept(file: IO[bytes]) -> AbstractContextManager[IO[bytes]]:
+    check_binary(file)
+    return nullcontext(file)
 
 
 def _open(path: Path) -> AbstractContextManager[IO[bytes]]:

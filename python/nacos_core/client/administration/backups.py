@@ -1,11 +1,12 @@
 """``client.backups``."""
 
 import os
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from nacos_core.client.administration.files import check_target
+from nacos_core.client.administration.files import check_binary, check_target
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
@@ -43,7 +44,7 @@ class Backups:
 
         Args:
             file: a path, which is replaced once the backup is complete, or an empty file that is open with ``w+b``,
-                such as an ``io.BytesIO``. That file is rewound at the end.
+                such as an ``io.BytesIO``. That file is rewound at the end, and empty again after a failure.
             data_key_file: accept only a backup that is encrypted with one of these keys.
             progress: counts bytes.
         """
@@ -67,14 +68,20 @@ class Backups:
         return Backup(size_bytes, description)
 
 
-def _accept(file: IO[bytes]) -> AbstractContextManager[IO[bytes]]:
+@contextmanager
+def _accept(file: IO[bytes]) -> Iterator[IO[bytes]]:
     if not (file.readable() and file.writable() and file.seekable()):
         raise SettingsError("`file` must be open with `w+b`, because the backup is read again for its check")
+    check_binary(file)
     position, size_bytes = file.tell(), file.seek(0, os.SEEK_END)
     if size_bytes:
         file.seek(position)
         raise SettingsError(f"`file` already has {size_bytes} bytes: pass an empty file, or a path")
-    return nullcontext(file)
+    try:
+        yield file
+    except BaseException:
+        file.truncate(file.seek(0))
+        raise
 
 
 def _open(path: Path) -> AbstractContextManager[IO[bytes]]:

@@ -1,6 +1,7 @@
 """The files that a caller names."""
 
 from pathlib import Path
+from typing import IO
 
 from nacos_core.client.administration.notes import warn
 from nacos_core.common.text_files import NotText, decode
@@ -33,3 +34,11 @@ def check_target(path: Path) -> None:
         raise SettingsError(f"folder {path.parent} does not exist")
     if path.is_dir():
         raise SettingsError(f"{path} is a folder: give the name of a file")
+
+
+def check_binary(file: IO[bytes]) -> None:
+    """Raise ``SettingsError`` if an open file takes only text. Its class does not tell, because of wrappers."""
+    try:
+        file.write(b"")
+    except TypeError:
+        raise SettingsError("`file` is open for text: add `b` to its mode, or use `io.BytesIO`") from None
