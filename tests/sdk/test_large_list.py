@@ -13,6 +13,9 @@ from test_java import V3
 
 pytestmark = [pytest.mark.sdk, pytest.mark.timeout(600)]
 
+LARGE_HEAP = {"_JAVA_OPTIONS": "-Xmx256m"}
+"""The SDK copies each list for its log and its cache. For the largest list, that nearly fills the usual 128 MiB."""
+
 
 def test_subscriber_keeps_its_connection_and_becomes_current_again(own_node, command_of, tmp_path):
     def provide(provider, ports):
@@ -22,7 +25,7 @@ def test_subscriber_keeps_its_connection_and_becomes_current_again(own_node, com
     def list_clients():
         return set(call_http(own_node.port, "GET", "/nacos/v2/ns/client/list").json["data"])
 
-    with closing(Client(V3, command_of(V3), own_node.address, tmp_path)) as java, ExitStack() as stack:
+    with closing(Client(V3, command_of(V3), own_node.address, tmp_path, LARGE_HEAP)) as java, ExitStack() as stack:
         java.wait_ready().register("own", instance(80))
         first, second = (stack.enter_context(GrpcConnection(own_node.grpc_port)) for _ in range(2))
         first.set_up()

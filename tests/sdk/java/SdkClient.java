@@ -7,13 +7,16 @@ import com.alibaba.nacos.api.naming.listener.NamingEvent;
 import com.alibaba.nacos.api.naming.pojo.Instance;
 import com.alibaba.nacos.api.naming.pojo.ListView;
 import com.alibaba.nacos.client.config.utils.SnapShotSwitch;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
@@ -122,8 +125,14 @@ public final class SdkClient {
         }
     }
 
+    /** Stream the line. As a string, the largest instance list would need several copies beside those of the SDK. */
     private synchronized void print(ObjectNode line) {
-        out.println(line);
+        try {
+            JSON.writer().without(JsonGenerator.Feature.AUTO_CLOSE_TARGET).writeValue(out, line);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+        out.println();
     }
 
     private ObjectNode answer(JsonNode command) {
