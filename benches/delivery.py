@@ -18,7 +18,7 @@ from urllib.parse import urlencode
 from chaos.delivery.applications import FILES, Application, content_of, wait_current
 from chaos.delivery.clients import KINDS
 from chaos.delivery.judge import PROMISED_S
-from compare import CHECKOUT, progress
+from compare import CHECKOUT, progress, running_and_consistent
 from compare_servers import Server, find_rnacos, rnacos, this_server
 from support.patience import PATIENCE_S
 
@@ -41,7 +41,7 @@ def publish(server: Server, files: tuple[str, ...], version: object) -> dict[str
 def measure(server: Server, kind: str, cases_count: int, seconds: float, folder: Path) -> list[float]:
     """Return the sorted seconds of the cases. A miss is infinite."""
     command, cases = KINDS[kind].build(), []
-    with server.running(), ExitStack() as stack:
+    with running_and_consistent(server), ExitStack() as stack:
         publish(server, FILES, "none")
         applications = [Application(kind, command, server.address.http, 0, folder / str(at)) for at in range(COPIES)]
         for each in applications:
