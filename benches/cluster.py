@@ -36,7 +36,6 @@ if TYPE_CHECKING:
 CHECKOUT = Path(__file__).resolve().parent.parent
 WRITER_TIMEOUT_SECONDS = 1.0
 WRITERS_PER_NODE = 3
-START_TRIES_COUNT = 3
 SETTLED_SECONDS = 0.15
 """Writes that were in flight when the leader was killed are answered within this time."""
 STALL_BEFORE_SECONDS = 1.0
@@ -165,18 +164,18 @@ def write_gap_ms(cluster: Cluster, trial: int) -> float:
     return max(later - sooner for sooner, later in pairwise(times)) * 1000
 
 
-def started(make: Callable[[Path], Cluster], folder: Path) -> Cluster:
+def started(make: Callable[[Path], Cluster], folder: Path, attempt: int = 1) -> Cluster:
     """Start a cluster and return it. r-nacos sometimes panics while its nodes join; in this case, try again."""
-    for attempt in range(START_TRIES_COUNT):
-        cluster = make(folder / str(attempt))
-        try:
-            cluster.start()
-        except RuntimeError as error:
-            cluster.__exit__()
-            progress(f"{str(error).partition(chr(10))[0]}: trying again")
-        else:
-            return cluster
-    raise RuntimeError("no cluster could be started")
+    cluster = make(folder / str(attempt))
+    try:
+        cluster.start()
+    except RuntimeError as error:
+        cluster.__exit__()
+        if attempt == cluster.start_attempts_count:
+            raise
+        progress(f"{str(error).partition(chr(10))[0]}: trying again")
+        return started(make, folder, attempt + 1)
+    return cluster
 
 
 def gaps_ms(cluster: Cluster, trials: int) -> list[float]:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self
 from urllib.parse import urlencode
 
-from compare_servers import GRPC_OFFSET, Address, free_port, is_ready, stop
+from compare_servers import GRPC_OFFSET, RNACOS_START_ATTEMPTS_COUNT, Address, free_port, is_ready, stop
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -93,6 +93,8 @@ class Cluster:
     nodes: list[Node]
     leader_of: Callable[[Node, Sequence[Node]], tuple[Node | None, int]]
     start_pause_seconds: float = 0.0
+    start_attempts_count: int = 1
+    """As that of `Server`."""
 
     def __enter__(self) -> Self:
         return self
@@ -222,7 +224,9 @@ def rnacos_cluster(program: Path, folder: Path) -> Cluster:
         }
         raft_setup = {"RNACOS_RAFT_AUTO_INIT": "true"} if number == 1 else {"RNACOS_RAFT_JOIN_ADDR": addresses[0].grpc}
         nodes.append(Node(address, place, [str(program)], environment | raft_setup))
-    return Cluster("r-nacos", nodes, _their_leader, start_pause_seconds=1.0)
+    return Cluster(
+        "r-nacos", nodes, _their_leader, start_pause_seconds=1.0, start_attempts_count=RNACOS_START_ATTEMPTS_COUNT
+    )
 
 
 def raft_state(node: Node) -> dict[str, Any]:

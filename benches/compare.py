@@ -40,7 +40,6 @@ if TYPE_CHECKING:
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 SETTLE_SECONDS = 12.0  # after its start, r-nacos needs several seconds until reads return written data
-START_TRIES_COUNT = 4
 RUN_TIMEOUT_SECONDS = 220
 CONNECTIONS_HELD = 2_000
 INSTANCES_HELD = 50_000
@@ -204,13 +203,15 @@ def settings(options: Options, took_seconds: float) -> Facts:
 
 @contextlib.contextmanager
 def running_and_consistent(server: Server) -> Iterator[None]:
-    """Run a server that returns written data. r-nacos sometimes starts without doing so; in this case, restart it."""
-    for tries_left in reversed(range(START_TRIES_COUNT)):
+    """Run a server that returns written data. The figures of one that does not would mean nothing."""
+    for attempt in range(server.start_attempts_count):
+        if attempt:
+            progress(f"{server.name} does not return acknowledged data: restarting it")
         with server.running():
-            if not server.is_ours_to_start or returns_written_data(server.address) or not tries_left:
+            if not server.is_ours_to_start or returns_written_data(server.address):
                 yield
                 return
-        progress(f"{server.name} does not return acknowledged data: restarting it")
+    raise RuntimeError(f"{server.name} does not return acknowledged data")
 
 
 @contextlib.contextmanager

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 Facts = dict[str, str]
 
 RNACOS_VERSION = "0.8.8"
+RNACOS_START_ATTEMPTS_COUNT = 4  # after some starts it loses the writes that it acknowledges, or panics
 READY_PATH = "/nacos/v1/console/health/readiness"
 READY_TIMEOUT_SECONDS = 60.0
 READY_POLL_SECONDS = 0.002
@@ -71,6 +72,8 @@ class Server:
     given_pid: int | None = None
     scheme: str = "http"
     """With `https`, the load generator uses TLS."""
+    start_attempts_count: int = 1
+    """nacos-core gets only one, because a restart would hide a fault of ours."""
     ready_seconds: float = 0.0
     _process: subprocess.Popen[bytes] | None = None
     _address: Address | None = field(default=None)
@@ -172,7 +175,13 @@ def rnacos(program: Path, folder: Path) -> Server:
             "RNACOS_CONFIG_DB_DIR": str(data),
         }
 
-    return Server(f"r-nacos {reported_version(program)}", lambda _address, _data: [str(program)], environment, folder)
+    return Server(
+        f"r-nacos {reported_version(program)}",
+        lambda _address, _data: [str(program)],
+        environment,
+        folder,
+        start_attempts_count=RNACOS_START_ATTEMPTS_COUNT,
+    )
 
 
 def wait_ready(address: Address, process: subprocess.Popen[bytes], log: Path) -> None:

@@ -22,7 +22,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
-from compare import START_TRIES_COUNT
 from compare_report import table
 from compare_servers import rnacos
 from scale_clients import Http
@@ -148,7 +147,7 @@ def measure_rnacos(program: Path, folder: Path) -> str:
     plain, forms = rnacos(program, folder), make_edits()
     secured = {"RNACOS_ENABLE_OPEN_API_AUTH": "true", "RNACOS_INIT_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     server = replace(plain, environment=lambda address, data: plain.environment(address, data) | secured)
-    for _ in range(START_TRIES_COUNT):  # some starts of r-nacos lose all writes, also that of its administrator
+    for _ in range(server.start_attempts_count):  # a start that loses all writes also loses the administrator
         with server.running():
             port, user = server.address.http_port, {"username": "admin", "password": ADMINISTRATOR_PASSWORD}
             time.sleep(3)  # it creates that user after it is ready, and limits failed logins

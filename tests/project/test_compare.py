@@ -6,6 +6,8 @@ import importlib
 import json
 import stat
 import sys
+from contextlib import nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -201,6 +203,42 @@ def test_servers_are_measured_alternately(monkeypatch: pytest.MonkeyPatch, tmp_p
     pair = (servers.Server("A"), servers.Server("B"))
     compare.alternating(pair, compare.Options(tmp_path, 3, 1.0, 64, "", 0.0), compare.LOADS[0])
     assert order == ["A", "B", "A", "B", "A", "B"]
+
+
+@pytest.mark.parametrize(
+    ("name", "starts", "is_measured"),
+    [
+        ("this", [True], True),
+        ("this", [False], False),
+        ("r-nacos", [False, False, False, True], True),
+        ("r-nacos", [False, False, False, False], False),
+    ],
+)
+def test_only_rnacos_is_restarted_if_it_loses_writes(monkeypatch, tmp_path, name, starts, is_measured) -> None:
+    left = list(starts)
+    monkeypatch.setattr(compare, "returns_written_data", lambda _address: left.pop(0))
+    monkeypatch.setattr(servers, "reported_version", lambda _program: "0")
+    server = servers.this_server(tmp_path) if name == "this" else servers.rnacos(tmp_path / "rnacos", tmp_path)
+    server.running, server.given = nullcontext, servers.Address("127.0.0.1", 1, 2)
+    outcome = nullcontext() if is_measured else pytest.raises(RuntimeError, match="does not return acknowledged data")
+    with outcome, compare.running_and_consistent(server):
+        assert is_measured
+    assert not left
+
+
+@pytest.mark.parametrize(("name", "starts_count"), [("this", 1), ("r-nacos", 4)])
+def test_only_a_cluster_of_rnacos_gets_further_starts(monkeypatch, tmp_path, name, starts_count) -> None:
+    cluster, starts = module("cluster"), []
+
+    def fail(started) -> None:
+        starts.append(started)
+        raise RuntimeError("accepts no writes")
+
+    monkeypatch.setattr(cluster.Cluster, "start", fail)
+    make = cluster.this_cluster if name == "this" else partial(cluster.rnacos_cluster, tmp_path / "rnacos")
+    with pytest.raises(RuntimeError, match="accepts no writes"):
+        cluster.started(make, tmp_path)
+    assert len(starts) == starts_count
 
 
 def test_loads_have_their_targets() -> None:
