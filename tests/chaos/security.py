@@ -14,9 +14,10 @@ from typing import TYPE_CHECKING
 
 from chaos.faults import RECOVERY_S, wait_for
 from nacos_core.tools.encryption import tls
-from support.accounts import ADMINISTRATOR_PASSWORD
+from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.cluster_process import ClusterProcess, ask
 from support.patience import PATIENCE_S
+from support.reviews import User
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -94,6 +95,9 @@ class Security:
         self._logged_in_at = time.monotonic()
         for node in self._cluster.nodes:
             node.headers = {"accessToken": token}
+
+    def log_in_as_application(self, port: int) -> User:
+        return User(port, log_in(port, USER, self._user_password))
 
     def servers(self, kind: ClientKind, nodes: Sequence[NodeProcess] = ()) -> str:
         """Return the addresses of these members, or of all, for a client. The Go program adds the scheme itself."""

@@ -36,9 +36,9 @@ def test_file_may_grow_only_to_its_limit(name):
     [
         (lambda burst: min(burst, 28) * 1.2, ""),
         (lambda burst: burst / 2, "memory still rises"),
-        (lambda burst: min(burst, 28) * 2, "records need 56.0 MiB"),
+        (lambda burst: min(burst, 28) * 2, "new history needs 56.0 MiB"),
     ],
 )
-def test_rise_by_records_must_end_within_its_bound(rise_at, fault):
+def test_rise_by_new_history_must_end_within_its_bound(rise_at, fault):
     found = judge_replacement(87, [87 + rise_at(burst) for burst in range(60)])
     assert (found.startswith(fault), bool(found)) == (True, bool(fault))

@@ -61,7 +61,7 @@ RISES_MAX = {
 CEILINGS = {"log_mib": 170, "audit_mib": 128}
 """These files take longer than a run to reach the limits of the manual."""
 REPLACEMENT_MIB_MAX = 1.5 * CHATTER_BYTES_MAX / MIB
-"""The manual promises the size of the versions once more. The rest is for the records that await their eviction."""
+"""As docs/reference/history.md promises."""
 REPLACEMENT_NOISE_MIB = 3
 
 
@@ -95,16 +95,16 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
 
 
 def judge_replacement(filled_mib: float, used_mib: Sequence[float]) -> str:
-    """Return the fault of a member's memory while records replace versions; empty if it has none.
+    """Return the fault of a member's memory while new history replaces old history; empty if it has none.
 
-    `filled_mib` is the memory when the versions had reached their limit.
+    `filled_mib` is the memory when the first versions had reached their limit.
     """
     _, third, fourth = find_levels(used_mib)
     if fourth - third > REPLACEMENT_NOISE_MIB:
-        return f"memory still rises when records have replaced the versions: from {third:.1f} to {fourth:.1f} MiB"
+        return f"memory still rises when the old history has been replaced: from {third:.1f} to {fourth:.1f} MiB"
     if fourth - filled_mib > REPLACEMENT_MIB_MAX:
         return (
-            f"records need {fourth - filled_mib:.1f} MiB beside the versions, more than {REPLACEMENT_MIB_MAX:.0f} MiB"
+            f"new history needs {fourth - filled_mib:.1f} MiB beside the old, more than {REPLACEMENT_MIB_MAX:.0f} MiB"
         )
     return ""
 

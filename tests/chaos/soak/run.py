@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 import traceback
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.applications import BOUNDS_S, Applications, build_applications
@@ -26,7 +27,7 @@ from support.reviews import User
 from support.webhook_receiver import Receiver
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from chaos.delivery.site import Site as Delivery
@@ -40,6 +41,8 @@ FAILED_STEPS_MAX = 20
 CHATTER_BURSTS_COUNT, CHATTER_BURST_COUNT = 60, 1000
 POD_BURSTS_COUNT, POD_BURST_COUNT = 160, 500
 """The records of 10,000 pods replace the versions, but the heap settles only by the middle of this load."""
+COUNTER_BURSTS_COUNT, COUNTER_BURST_COUNT = 80, 1000
+"""The applications have their share of the history after 35,000 versions, which is before the middle of this load."""
 OPTIONS = (
     *("--tls", "optional"),  # the official clients use it, and the people of the ordinary site do not
     *("--cluster-tls", "required"),
@@ -68,7 +71,7 @@ def soak(folder: Path, seconds: float, seed: int, old_python: str, new_python: s
         with Applications(cluster, commands, judge, security) as applications:
             run = _Run(site, applications, judge, collector)
             run.upgrade(new_python)
-            run.fill_history()
+            run.fill_history(security.log_in_as_application(site.port))
             with join_cluster(cluster, security.without_tls(), judged_commands, 1, new_python) as delivery:
                 run.begin_watch()
                 while run.has_time(seconds):
@@ -126,21 +129,34 @@ class _Run:
         self._site.user().do("POST", "/nacos/v3/admin/core/cluster/upgrade/finish")
         self._end_fault()
 
-    def fill_history(self) -> None:
-        """Play days of the programs' writes in minutes. Until their history is at its limit, growth hides a leak.
+    def fill_history(self, application: User) -> None:
+        """Play days of writes in minutes. Until the history has its final size and mix, its growth hides a leak.
 
         Versions in Rust come first, and records in Python then evict them. That order needs the most memory, because
-        neither reuses the other's.
+        neither reuses the other's. Last, the applications take their share: a small version needs more memory than
+        the records that it evicts.
         """
         self._announce("versions fill the history")
         for _ in range(CHATTER_BURSTS_COUNT):
             self._site.chatter(CHATTER_BURST_COUNT)
             self._check_deliveries()
-        filled_mib, used_mib = read_own_mib(self._watched.process.pid), []
+        filled_mib = read_own_mib(self._watched.process.pid)
         self._announce(f"records of pods replace them; memory {filled_mib:.1f} MiB")
-        for _ in range(POD_BURSTS_COUNT):
-            self._site.begin_day()
-            self._site.replace_pods(POD_BURST_COUNT)
+        self._play_replacement(filled_mib, POD_BURSTS_COUNT, self._replace_pods)
+        self._announce("small versions of the applications replace half of the records")
+        self._play_replacement(
+            filled_mib, COUNTER_BURSTS_COUNT, partial(traffic.count_up, application, COUNTER_BURST_COUNT)
+        )
+
+    def _replace_pods(self) -> None:
+        self._site.begin_day()
+        self._site.replace_pods(POD_BURST_COUNT)
+
+    def _play_replacement(self, filled_mib: float, bursts_count: int, burst: Callable[[], None]) -> None:
+        """Play writes that evict others from the history, and check where the rise of memory ends."""
+        used_mib = []
+        for _ in range(bursts_count):
+            burst()
             self._site.receiver.received.clear()
             self._collector.received.clear()
             used_mib.append(read_own_mib(self._watched.process.pid))

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import TYPE_CHECKING
 
 import dns.message
@@ -14,10 +17,14 @@ from chaos.applications import APPLICATIONS, CHANGING, STEADY
 from harness import Client, instance
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.patience import PATIENCE_S
+from support.values import done
 
 if TYPE_CHECKING:
     from chaos.security import Security
     from support.ordinary_site import Site
+    from support.reviews import User
+
+_COUNTER = itertools.count(1_000_000)
 
 
 def visit(site: Site, security: Security, commands: dict[str, list[str]], number: int) -> None:
@@ -36,6 +43,13 @@ def visit(site: Site, security: Security, commands: dict[str, list[str]], number
     finally:
         site.chance.choice((client.kill, client.close))()
     shutil.rmtree(folder)
+
+
+def count_up(writer: User, count: int) -> None:
+    """Publish versions that are as small as those of the applications."""
+    publish = partial(writer.publish, namespaceId="public", groupName="DEFAULT_GROUP", dataId="counter")
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda _: done(publish(str(next(_COUNTER)))), range(count)))
 
 
 def administer(site: Site, number: int) -> None:
