@@ -2,7 +2,7 @@
 
 import pytest
 
-from chaos.soak.needs import CEILINGS, RISES_MAX, Sample, find_growing, judge_replacement
+from chaos.soak.needs import CEILINGS, RISES_MAX, Sample, count_other_descriptors, find_growing, judge_replacement
 
 LEVEL = Sample(*[10] * len(Sample._fields))
 
@@ -23,6 +23,14 @@ def test_slope_is_found_below_peaks(name):
 )
 def test_bounded_need_has_levelled_off(value_at):
     assert find_growing(make_samples("other_descriptors", value_at)) == []
+
+
+@pytest.mark.parametrize("closed_at", range(5))
+@pytest.mark.parametrize("others_count", [51, 52])
+def test_connection_that_closes_during_a_reading_does_not_lower_the_descriptors(closed_at, others_count):
+    connections = (40 - (reading > closed_at) for reading in range(5))
+    descriptors = (others_count + 40 - (reading >= closed_at) for reading in range(5))
+    assert count_other_descriptors(connections.__next__, descriptors.__next__) == others_count
 
 
 @pytest.mark.parametrize("name", CEILINGS)

@@ -67,8 +67,7 @@ REPLACEMENT_NOISE_MIB = 3
 
 def measure(node: NodeProcess, minutes: float) -> Sample:
     process = Path(f"/proc/{node.process.pid}")
-    metrics, descriptors = ask(node, "GET", "/metrics").text, len(os.listdir(process / "fd"))
-    connections = _read_gauge(metrics, "connections")
+    metrics = ask(node, "GET", "/metrics").text
     stored_mib = (_read_gauge(metrics, "stored_bytes") + _read_gauge(metrics, "history_bytes")) / MIB
     memory_mib, allocated_mib = read_own_mib(node.process.pid), read_allocated_mib(node)
     helpers_mib = _list_helpers(process)
@@ -81,8 +80,11 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
         stored_mib=stored_mib,
         other_memory_mib=memory_mib - stored_mib,
         other_allocated_mib=allocated_mib - stored_mib,
-        connections=connections,
-        other_descriptors=descriptors - connections,
+        connections=_read_gauge(metrics, "connections"),
+        other_descriptors=count_other_descriptors(
+            lambda: _read_gauge(ask(node, "GET", "/metrics").text, "connections"),
+            lambda: len(os.listdir(process / "fd")),
+        ),
         threads=len(os.listdir(process / "task")),
         helpers=len(helpers_mib),
         helpers_mib=sum(helpers_mib),
@@ -92,6 +94,19 @@ def measure(node: NodeProcess, minutes: float) -> Sample:
         write_ms=_time_ms(lambda: is_published(publish(node, "probe", str(time.monotonic())))),
         read_ms=_time_ms(lambda: read(node, "probe")),
     )
+
+
+def count_other_descriptors(count_connections: Callable[[], float], count_descriptors: Callable[[], int]) -> float:
+    """Return the descriptors beside those of clients, as the median of several readings.
+
+    The two counts are from different moments. A connection that closes between them makes a reading too low, and one
+    such sample would set the level of its whole quarter.
+    """
+    readings = []
+    for _ in range(PROBES_COUNT):
+        connections = count_connections()
+        readings.append(count_descriptors() - connections)
+    return statistics.median(readings)
 
 
 def judge_replacement(filled_mib: float, used_mib: Sequence[float]) -> str:
