@@ -26,12 +26,12 @@ test-windows-reactor: test-build .venv/.tests
 ## macos-check: compile for macOS without linking; needs `rustup target add aarch64-apple-darwin`
 macos-check: # `true` stands for the C compiler of that system, whose output only the linker would read
 	CC_aarch64_apple_darwin=true AR_aarch64_apple_darwin=true PYO3_PYTHON=$(PYTHON) \
-		cargo check --profile quick --locked --workspace --target aarch64-apple-darwin
+		cargo check --profile quick --locked --workspace --target aarch64-apple-darwin $(ARGS)
 
 ## windows-check: the same for Windows; needs `rustup target add x86_64-pc-windows-msvc`
 windows-check: # the setting replaces the build script of ring, which needs Microsoft's tools; its name has ring's version
 	PYO3_NO_PYTHON=1 cargo check --profile quick --locked --package nacos-core-python --target x86_64-pc-windows-msvc \
-		--config 'target.x86_64-pc-windows-msvc.ring_core_0_17_14_.rustc-link-lib=[]'
+		--config 'target.x86_64-pc-windows-msvc.ring_core_0_17_14_.rustc-link-lib=[]' $(ARGS)
 
 ## test-arm64: the arm64 wheel in dist/ under qemu, also in a cluster with this checkout; needs qemu-aarch64, micromamba
 ARM64_WHEEL = $(wildcard dist/*manylinux*_aarch64.whl)

@@ -242,7 +242,7 @@ impl Http2 {
         if !content.len().is_multiple_of(6) {
             return Err(Http2Error::InvalidFrame(SETTINGS));
         }
-        for entry in content.chunks_exact(6) {
+        for entry in content.as_chunks::<6>().0 {
             let value = u32_of(&entry[2..]);
             match u16::from_be_bytes([entry[0], entry[1]]) {
                 1 => self.peer.header_table_bytes = value,

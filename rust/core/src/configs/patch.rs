@@ -65,12 +65,14 @@ fn take_count(bytes: &mut &[u8]) -> Option<usize> {
 }
 
 fn count_common_start(a: &[u8], b: &[u8]) -> usize {
-    let known = COMPARED_BYTES * count_equal(a.chunks_exact(COMPARED_BYTES), b.chunks_exact(COMPARED_BYTES));
+    let [blocks_a, blocks_b] = [a, b].map(|bytes| bytes.as_chunks::<COMPARED_BYTES>().0.iter());
+    let known = COMPARED_BYTES * count_equal(blocks_a, blocks_b);
     known + count_equal(a[known..].iter(), b[known..].iter())
 }
 
 fn count_common_end(a: &[u8], b: &[u8]) -> usize {
-    let known = COMPARED_BYTES * count_equal(a.rchunks_exact(COMPARED_BYTES), b.rchunks_exact(COMPARED_BYTES));
+    let [blocks_a, blocks_b] = [a, b].map(|bytes| bytes.as_rchunks::<COMPARED_BYTES>().1.iter().rev());
+    let known = COMPARED_BYTES * count_equal(blocks_a, blocks_b);
     known + count_equal(a[..a.len() - known].iter().rev(), b[..b.len() - known].iter().rev())
 }
 

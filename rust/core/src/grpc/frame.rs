@@ -165,10 +165,8 @@ pub(super) fn settings(
     if head.stream != 0 || !payload.len().is_multiple_of(6) || (is_acknowledged && !payload.is_empty()) {
         return Err(ConnectionError::new(Code::FrameSize, "malformed SETTINGS"));
     }
-    let pairs = payload.chunks_exact(6).map(|pair| {
-        let [a, b, value @ ..] = *pair.first_chunk::<6>().expect("chunks of 6");
-        (u16::from_be_bytes([a, b]), u32::from_be_bytes(value))
-    });
+    let (entries, _) = payload.as_chunks::<6>();
+    let pairs = entries.iter().map(|&[a, b, value @ ..]| (u16::from_be_bytes([a, b]), u32::from_be_bytes(value)));
     Ok((!is_acknowledged).then_some(pairs))
 }
 

@@ -71,8 +71,8 @@ pub(crate) fn encode_header(snapshot: SnapshotId, data_bytes: usize, checksum: u
     let mut header = [0; HEADER_BYTES];
     header[..8].copy_from_slice(MAGIC);
     let numbers = [VERSION, snapshot.index, snapshot.term, 0, data_bytes as u64, u64::from(checksum)];
-    for (slot, number) in header[8..].chunks_exact_mut(8).zip(numbers) {
-        slot.copy_from_slice(&number.to_le_bytes());
+    for (slot, number) in header[8..].as_chunks_mut().0.iter_mut().zip(numbers) {
+        *slot = number.to_le_bytes();
     }
     debug_assert_eq!(word64(&header, 16), snapshot.index);
     header
