@@ -25,9 +25,7 @@ def build(module: str, program: str, *shared: Path) -> list[str]:
     """Build a program from the sources of its module and the shared sources; return its command line."""
     folder = FOLDER / module
     sources = [*shared, *sorted(folder.glob("*.java"))]
-    class_path = compile_sources(
-        ["--projects", module], [POM, folder / "pom.xml"], sources, folder / "target", release=11
-    )
+    class_path = compile_sources(["--projects", module], [POM, folder / "pom.xml"], sources, folder / "target")
     return ["java", *SMALL_JVM, "-classpath", class_path, program]
 
 
@@ -35,14 +33,14 @@ def build_spring(line: str, program: str = "Application") -> list[str]:
     """Build the programs with a profile, which is a version of Spring Boot; return the command line of one."""
     target = SPRING / "target" / line
     sources = sorted(SPRING.glob("*.java"))
-    class_path = compile_sources(["--activate-profiles", line], [SPRING / "pom.xml"], sources, target, release=17)
+    class_path = compile_sources(["--activate-profiles", line], [SPRING / "pom.xml"], sources, target)
     return ["java", *SMALL_JVM, "-classpath", class_path, f"application.{program}"]
 
 
 def build_spring_with(profile: str, program: str) -> list[str]:
     """Build a program such as `pool.Pool`, which needs the libraries of another profile; return its command line."""
     choice, sources = ["--activate-profiles", f"boot3,{profile}"], [SPRING / f"{program.replace('.', '/')}.java"]
-    class_path = compile_sources(choice, [SPRING / "pom.xml"], sources, SPRING / "target" / profile, release=17)
+    class_path = compile_sources(choice, [SPRING / "pom.xml"], sources, SPRING / "target" / profile)
     return ["java", *SMALL_JVM, "-classpath", class_path, program]
 
 
@@ -51,12 +49,12 @@ def build_framework(module: str, program: str) -> list[str]:
     folder = FRAMEWORKS / module
     sources = [FRAMEWORKS / "Commands.java", *sorted(folder.glob("*.java"))]
     poms = [FRAMEWORKS / "pom.xml", folder / "pom.xml"]
-    class_path = compile_sources(["--projects", module], poms, sources, folder / "target", release=17)
+    class_path = compile_sources(["--projects", module], poms, sources, folder / "target")
     return ["java", "-Xmx256m", *SHORT_RUN, "-classpath", class_path, program]
 
 
-def compile_sources(choice: list[str], poms: list[Path], sources: list[Path], target: Path, release: int) -> str:
-    """Compile the sources for a release of Java and return the class path with all libraries.
+def compile_sources(choice: list[str], poms: list[Path], sources: list[Path], target: Path) -> str:
+    """Compile the sources and return the class path with all libraries.
 
     Maven runs only if one of `poms` (that of the root first) or a source has changed. `choice` are the options that
     select a module or profile.
@@ -67,7 +65,7 @@ def compile_sources(choice: list[str], poms: list[Path], sources: list[Path], ta
 
     def resolve_and_compile() -> None:
         run(["mvn", "--batch-mode", "--quiet", *choice], root, MAVEN_OPTS=MAVEN_OPTS)
-        javac = ["javac", "--release", str(release), "-encoding", "UTF-8", "-classpath", jars, "-d", str(classes)]
+        javac = ["javac", "--release", "25", "-classpath", jars, "-d", str(classes)]
         run([*javac, *(f"-J{option}" for option in SHORT_RUN), *map(str, sources)], root)
 
     build_if_changed(target, [*poms, *sources], resolve_and_compile)

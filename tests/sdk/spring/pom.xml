@@ -25,8 +25,8 @@
       <id>boot4</id>
       <properties>
         <line>boot4</line>
-        <spring-boot>4.0.9</spring-boot>
-        <spring-cloud>2025.1.2</spring-cloud>
+        <spring-boot>4.1.3</spring-boot>
+        <spring-cloud>2025.1.5</spring-cloud>
         <spring-cloud-alibaba>2025.1.0.0</spring-cloud-alibaba>
       </properties>
     </profile>
@@ -114,7 +114,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
         <configuration>
           <outputDirectory>${project.build.directory}/${line}/lib</outputDirectory>
         </configuration>

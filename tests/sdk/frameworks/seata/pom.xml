@@ -12,7 +12,7 @@
     <dependency>
       <groupId>org.apache.seata</groupId>
       <artifactId>seata-all</artifactId>
-      <version>2.5.0</version>
+      <version>2.7.0</version>
     </dependency>
     <dependency>
       <groupId>com.alibaba.nacos</groupId>

@@ -8,24 +8,9 @@
   </parent>
   <artifactId>v33</artifactId>
   <packaging>pom</packaging>
-  <!-- The support libraries of 3.3.0 were not available. With them, delete this list and the two stand-in classes. -->
+  <!-- This adapter for logs was not available as 3.3.1. -->
   <dependencyManagement>
     <dependencies>
-      <dependency>
-        <groupId>com.alibaba.nacos</groupId>
-        <artifactId>nacos-client-basic</artifactId>
-        <version>3.2.1</version>
-      </dependency>
-      <dependency>
-        <groupId>com.alibaba.nacos</groupId>
-        <artifactId>nacos-encryption-plugin</artifactId>
-        <version>3.2.1</version>
-      </dependency>
-      <dependency>
-        <groupId>com.alibaba.nacos</groupId>
-        <artifactId>nacos-log4j2-adapter</artifactId>
-        <version>3.2.1</version>
-      </dependency>
       <dependency>
         <groupId>com.alibaba.nacos</groupId>
         <artifactId>nacos-logback-adapter-12</artifactId>
@@ -37,7 +22,7 @@
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-client</artifactId>
-      <version>3.3.0</version>
+      <version>3.3.1</version>
     </dependency>
   </dependencies>
 </project>

@@ -11,21 +11,25 @@ import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.SpringBootTest.UseMainMethod;
 import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
-import org.springframework.boot.test.web.client.TestRestTemplate;
 import org.springframework.boot.test.web.server.LocalServerPort;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.web.client.RestClient;
 
 @ExtendWith(NacosServer.class)
 @SpringBootTest(webEnvironment = WebEnvironment.RANDOM_PORT, useMainMethod = UseMainMethod.ALWAYS)
 class OrdersApplicationTest {
-    @Autowired
-    private TestRestTemplate http;
+    @LocalServerPort
+    private int port;
+
+    private <T> T get(String address, Class<T> type) {
+        return RestClient.create("http://localhost:" + port).get().uri(address).retrieve().body(type);
+    }
 
     @Test
     void followsItsConfiguration(@Autowired NacosConfigManager nacos) throws Exception {
-        assertThat(http.getForObject("/currency", String.class)).isEqualTo("EUR");
+        assertThat(get("/currency", String.class)).isEqualTo("EUR");
         nacos.getConfigService().publishConfig("orders.yaml", "DEFAULT_GROUP", "currency: USD");
-        await().until(() -> http.getForObject("/currency", String.class).equals("USD"));
+        await().until(() -> get("/currency", String.class).equals("USD"));
     }
 
     @Test
@@ -35,21 +39,21 @@ class OrdersApplicationTest {
         String delivery = "http://" + server + "/nacos/v3/console/cs/config/delivery"
                 + "?dataId=orders.yaml&groupName=DEFAULT_GROUP";
         nacos.getConfigService().publishConfig("orders.yaml", "DEFAULT_GROUP", "currency: EUR\npool: twenty");
-        await().untilAsserted(() -> assertThat(http.getForObject(delivery, String.class))
+        await().untilAsserted(() -> assertThat(get(delivery, String.class))
                 .contains("\"state\":\"rejected\",\"reason\":\"invalid or missing: pool\""));
         nacos.getConfigService().publishConfig("orders.yaml", "DEFAULT_GROUP", "currency: EUR\npool: 20");
-        await().untilAsserted(() -> assertThat(http.getForObject(delivery, String.class))
+        await().untilAsserted(() -> assertThat(get(delivery, String.class))
                 .contains("\"state\":\"applied\""));
-        assertThat(http.getForObject("/pool", Integer.class)).isEqualTo(20);
+        assertThat(get("/pool", Integer.class)).isEqualTo(20);
     }
 
     @Test
     void findsAnotherService() {
-        assertThat(http.getForObject("/payments", String.class)).isEqualTo("http://10.0.0.7:8080");
+        assertThat(get("/payments", String.class)).isEqualTo("http://10.0.0.7:8080");
     }
 
     @Test
-    void registersItself(@Autowired DiscoveryClient services, @LocalServerPort int port) {
+    void registersItself(@Autowired DiscoveryClient services) {
         assertThat(services.getInstances("orders")).singleElement()
                 .satisfies(instance -> assertThat(instance.getPort()).isEqualTo(port));
     }
