@@ -2,9 +2,9 @@
 ARG SERVER_IMAGE
 FROM ${SERVER_IMAGE} AS server
 
-FROM debian:trixie-slim
+FROM python:3.15-slim-trixie
 RUN mkdir -p /usr/share/man/man1 && apt-get update \
-    && apt-get install -y --no-install-recommends default-jre-headless python3-venv ca-certificates curl
+    && apt-get install -y --no-install-recommends openjdk-25-jre-headless curl
 COPY python/requirements-3.txt /clients/python/
 RUN python3 -m venv /clients/official && /clients/official/bin/pip install --no-deps -r /clients/python/requirements-3.txt
 COPY . /clients/

@@ -1,4 +1,4 @@
-"""Downloads the programs of the test cluster into a folder: Kubernetes from conda-forge, the rest from Debian."""
+"""Downloads the programs of the test cluster into a folder, from conda-forge and from Debian."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ STATE = Path(os.environ.get("CARGO_TARGET_DIR", CHECKOUT / "target")).resolve() 
 PROGRAMS = STATE / "downloads" / "programs"
 DEBIAN = STATE / "downloads" / "debian"
 """A minimal Debian, from which the base images are made."""
+PYTHON = STATE / "downloads" / "python"
+"""CPython, for the folder /usr/local of the base image."""
 ROOT = STATE / "downloads" / "root"
 """The root folder of the sandbox."""
 DOWNLOAD_S = 3600
@@ -32,15 +34,16 @@ _SETTINGS = {
 
 
 def download() -> None:
-    """Fill the three folders, unless an earlier run has done so."""
+    """Fill the folders, unless an earlier run has done so."""
     build_if_changed(STATE / "downloads", [Path(__file__)], _download)
 
 
 def _download() -> None:
-    for folder in (PROGRAMS, DEBIAN, ROOT):
+    for folder in (PROGRAMS, DEBIAN, PYTHON, ROOT):
         shutil.rmtree(folder, ignore_errors=True)
-    conda = ["micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix", str(PROGRAMS)]
-    run([*conda, *_FROM_CONDA, *_ALSO_FROM_CONDA], STATE, within_s=DOWNLOAD_S)
+    conda = ["micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix"]
+    run([*conda, str(PROGRAMS), *_FROM_CONDA, *_ALSO_FROM_CONDA], STATE, within_s=DOWNLOAD_S)
+    run([*conda, str(PYTHON), "--relocate-prefix", "/usr/local", "python=3.15", "pip"], STATE, within_s=DOWNLOAD_S)
 
     _run_with_own_mounts("debootstrap", "--variant=minbase", "trixie", str(DEBIAN))
     for package in DEBIAN.glob("var/cache/apt/archives/*.deb"):

@@ -11,7 +11,7 @@ from pathlib import Path
 import test_java
 from harness import HERE as SDK
 from harness import run
-from kubernetes.downloads import CHECKOUT, DEBIAN, ROOT, STATE
+from kubernetes.downloads import CHECKOUT, DEBIAN, PYTHON, ROOT, STATE
 from nacos_core import __version__
 
 HERE = Path(__file__).parent
@@ -48,9 +48,10 @@ def build_archives(profile: str) -> None:
     shutil.copyfile(ssl.get_default_verify_paths().cafile or "/etc/ssl/certs/ca-certificates.crt", _AUTHORITIES)
     rust = subprocess.check_output(["rustc", "--print", "sysroot"], text=True).strip()
     shared = ["--volume", f"{_CACHE}:/cache", "--volume", f"{rust}:/opt/rust:ro"]
+    cpython = ["--build-context", f"cpython={PYTHON}"]
     stand_ins = {
-        "debian:trixie-slim": ["--target", "debian"],
-        "rust:1-slim-trixie": ["--target", "rust"],
+        "python:3.15-slim-trixie": ["--target", "python", *cpython],
+        "rust:1.100-slim-trixie": ["--target", "rust", *cpython],
         PAUSE: ["--target", "pause", "--build-context", f"programs={ROOT}/usr/bin"],
     }
     for name, options in stand_ins.items():
