@@ -1,5 +1,5 @@
 # Two commands are all that a fresh machine needs: `make serve` and `make test`.
-# They need CPython 3.11 or newer, Rust (version in Cargo.toml), a C compiler and a network. All other files are
+# They need CPython 3.14 or newer, Rust (version in Cargo.toml), a C compiler and a network. All other files are
 # installed into .venv and target/.
 
 SHELL := /bin/sh

@@ -69,7 +69,7 @@ class Node:
             connection.request("GET", path)
             response = connection.getresponse()
             return json.loads(response.read()) if response.status == 200 else None
-        except (OSError, ValueError, http.client.HTTPException):
+        except OSError, ValueError, http.client.HTTPException:
             return None
         finally:
             connection.close()
@@ -166,7 +166,7 @@ def publish_over(connection: http.client.HTTPConnection, data_id: str, content: 
         connection.request("POST", CONFIG_PATH, body, {"Content-Type": "application/x-www-form-urlencoded"})
         response = connection.getresponse()
         response.read()
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         connection.close()
         return 0
     return response.status
@@ -178,7 +178,7 @@ def read(node: Node, data_id: str) -> str | None:
             connection.request("GET", f"{CONFIG_PATH}?{urlencode({'dataId': data_id, 'group': GROUP})}")
             response = connection.getresponse()
             content = response.read().decode()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return None
         return content if response.status == 200 else None
 

@@ -17,7 +17,7 @@ import tempfile
 import time
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import compare_report as report
 from compare_report import Figure, LoadRow, PushRow, Run
@@ -45,9 +45,6 @@ CONNECTIONS_HELD = 2_000
 INSTANCES_HELD = 50_000
 WRITES_PER_SECOND, WRITING_SECONDS = 3_000, 100
 """A rate that both servers keep. The loads run at full speed, so there the faster server stores more."""
-
-
-Row = TypeVar("Row", LoadRow, PushRow)
 
 
 @dataclass(frozen=True)
@@ -325,7 +322,7 @@ def most(of_groups: list[list[float | None]]) -> list[float | None]:
     return [max((each for each in values if each is not None), default=None) for values in zip(*of_groups, strict=True)]
 
 
-def in_order(loads: Iterable[Load], rows: dict[str, Row | None]) -> list[Row]:
+def in_order[Row: (LoadRow, PushRow)](loads: Iterable[Load], rows: dict[str, Row | None]) -> list[Row]:
     """Return the existing rows in the order of the loads."""
     return [row for each in loads if (row := rows.get(each.title)) is not None]
 

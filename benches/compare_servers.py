@@ -199,7 +199,7 @@ def is_ready(address: Address) -> bool:
     try:
         connection.request("GET", READY_PATH)
         return connection.getresponse().status in (200, 403)  # r-nacos with authentication asks for a login here
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False
     finally:
         connection.close()

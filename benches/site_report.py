@@ -127,7 +127,7 @@ def ratios(ours: Result, other: Result) -> str:
         return f"{number(own)} / {number(others)} = **{own / others:.2f}**" if own is not None and others else "–"
 
     names = [name for name in ours.phases if name in other.phases]
-    rows = [[name, *map(cell, values(ours.phases[name]), values(other.phases[name]))] for name in names]
+    rows = [[name, *map(cell, values(ours.phases[name]), values(other.phases[name]), strict=True)] for name in names]
     head = ["Phase", "server CPU s", "seconds", "delay ms, p99", "peak MiB of a node"]
     return f"### {ours.title}, divided by {other.server}\n\n{table(head, rows)}"
 

@@ -213,7 +213,7 @@ def main() -> None:
     parser.add_argument("wheels", type=Path, help="the folder with the wheels; for an installed wheel, its file")
     parser.add_argument("--test", action="store_true", help="also run the tests of tests/installed")
     choice = parser.add_mutually_exclusive_group(required=True)
-    choice.add_argument("--python", nargs="+", metavar="VERSION", help="such as 3.11")
+    choice.add_argument("--python", nargs="+", metavar="VERSION", help="such as 3.15")
     choice.add_argument("--installed", choices=["alone", "with-extras"], help="check this environment")
     choice.add_argument("--against", type=Path, metavar="COMMAND", help="the same, with a node of this command")
     args = parser.parse_args()

@@ -4,9 +4,9 @@
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
-	for name in python3 python3.14 python3.13 python3.12 python3.11; do \
+	for name in python3 python3.15 python3.14; do \
 	"$$folder/$$name" -c 'import sys, ssl, venv, ensurepip; \
-	sys.exit(sys.version_info < (3, 11) or sys.implementation.name != "cpython")' 2>/dev/null \
+	sys.exit(sys.version_info < (3, 14) or sys.implementation.name != "cpython")' 2>/dev/null \
 	&& echo "$$folder/$$name" && exit; done; done)
 # Arguments for `make serve` and `make load`, as in: make serve ARGS="--port 0"
 ARGS ?=
@@ -46,7 +46,7 @@ test-build:
 
 optimized: build # its name in version 0.1
 
-.venv/.created:
+.venv/.created: .python-version
 	@rust=$$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml); \
 	for tool in cargo rustc; do \
 		found=$$($$tool --version 2>/dev/null | cut -d ' ' -f 2); \
@@ -56,7 +56,7 @@ optimized: build # its name in version 0.1
 	@cc --version >/dev/null 2>&1 \
 	|| { echo "make: a C compiler is needed: install gcc or clang (cc is missing)" >&2; exit 1; }
 	@test -n "$(PYTHON)" \
-	|| { echo "make: no CPython 3.11 or newer with ssl and venv is on PATH: install one" >&2; exit 1; }
+	|| { echo "make: no CPython 3.14 or newer with ssl and venv is on PATH: install one" >&2; exit 1; }
 	@$(PYTHON) -m venv --clear .venv
 	@touch $@
 

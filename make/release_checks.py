@@ -44,10 +44,10 @@ CHECKS: Final = (
     Check("nacos", 'env -u NACOS_TEST_PASSWORD make test-nacos NACOS="$NACOS_OPEN"', ("NACOS_OPEN",)),
     Check("nacos-locked", 'make test-nacos NACOS="$NACOS_LOCKED"', ("NACOS_LOCKED", "NACOS_TEST_PASSWORD")),
     Check(
-        "oldest-python",
-        "rm -rf target/oldest && git clone --quiet . target/oldest && env -u CI -u CARGO_TARGET_DIR"
-        ' make -C target/oldest test PYTHON="$OLDEST_PYTHON"',
-        ("OLDEST_PYTHON",),
+        "newest-python",
+        "rm -rf target/newest && git clone --quiet . target/newest && env -u CI -u CARGO_TARGET_DIR"
+        ' make -C target/newest test PYTHON="$NEWEST_PYTHON"',
+        ("NEWEST_PYTHON",),
     ),
     Check("audit", "make audit"),
     Check("results", "make results"),  # last, because it changes the checkout

@@ -171,7 +171,7 @@ fuzz-%:
 
 fuzz-formats: extension .venv/.plain-tools
 	mkdir -p target/fuzz/corpus/formats rust/fuzz/artifacts/formats
-	$(BIN)/python -m pip install --quiet atheris==3.0.0 # not with the other tools, because few systems have a wheel
+	$(BIN)/python -m pip install --quiet atheris==3.1.0 # not with the other tools: few systems have a wheel, and 3.15 has none
 	PYTHONPATH=tests $(BIN)/python -m formats.fuzz target/fuzz/corpus/formats tests/formats/seeds -max_len=300 -timeout=60 \
 		-artifact_prefix=rust/fuzz/artifacts/formats/ -max_total_time=$(FUZZ_SECONDS)
 

@@ -17,19 +17,21 @@ jobs:
     runs-on: ubuntu-24.04
     # `.ci/run` installs packages of Debian as root. Some tests create namespaces, and some leave orphans to process 1.
     container:
-      image: python:3.11-bookworm
+      image: python:3.14-bookworm
       options: --privileged --init
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false, fetch-depth: 0 } # the tests of upgrades build the previous release
       - uses: actions/setup-go@v6
-        with: { go-version: stable, cache: false }
+        with: { go-version: "1.27", cache: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 20 }
+        with: { node-version: 26 }
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 25 }
       - name: Install Rust, in one version because each brings new lints
         run: |
-          curl --proto =https --silent --show-error --fail https://sh.rustup.rs | sh -s -- -y --default-toolchain 1.95.0
+          curl --proto =https --silent --show-error --fail https://sh.rustup.rs | sh -s -- -y --default-toolchain 1.100.1
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE" # it belongs to the user of the runner
       - run: .ci/run

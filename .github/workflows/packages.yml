@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: |
-            3.11
+            3.14
             3.15
       - run: sudo apt-get update && sudo apt-get install --yes gcc-mingw-w64-x86-64-win32
       - run: make rust-targets release-all
@@ -38,7 +38,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
-        python: ["3.11", "3.15"]
+        python: ["3.14", "3.15"]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
@@ -56,7 +56,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
-        python: ["3.11", "3.15"]
+        python: ["3.14", "3.15"]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
@@ -97,7 +97,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.15"]
+        python: ["3.14", "3.15"]
     runs-on: windows-2025
     timeout-minutes: 30
     steps:
@@ -111,7 +111,10 @@ jobs:
         with: { distribution: Ubuntu-24.04, additional-packages: python3-venv }
       - name: Install the node
         shell: wsl-bash {0}
-        run: python3 -m venv /opt/node && /opt/node/bin/pip install dist/*manylinux*_x86_64.whl
+        run: | # the Python of this Ubuntu is too old, so uv fetches one
+          python3 -m venv /opt/uv && /opt/uv/bin/pip install uv
+          /opt/uv/bin/uv venv --seed --python ${{ matrix.python }} /opt/node
+          /opt/node/bin/pip install dist/*manylinux*_x86_64.whl
       - run: python -m pip install dist/*-py3-none-any.whl --requirement tests/windows/requirements.txt
       - name: Test the client and the commands
         env:

@@ -86,6 +86,7 @@ def list_results() -> Iterator[Entry]:
     modules = [import_module(f"{results.__name__}.{each.name}") for each in iter_modules(results.__path__)]
     modules.remove(aliases)
     known = {name: each for module in modules for name, each in vars(module).items() if inspect.isclass(each)}
+    known = {name: each for name, each in known.items() if each.__module__.startswith("nacos_core.")}  # not `Any`
     known |= {each.__name__: each for each in (Backup, Description, Finding, StoredInstance)}
     parts = [Configurations, Services, *(each.value for each in list_parts())]
     texts = [
@@ -95,7 +96,7 @@ def list_results() -> Iterator[Entry]:
         for name in re.findall(r"\w+", text):
             if found := known.pop(name, None):
                 yield Entry(name, found)
-                texts.extend(str(vars(base).get("__annotations__")) for base in found.__mro__)
+                texts.extend(str(inspect.get_annotations(base)) for base in found.__mro__)
 
 
 CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {

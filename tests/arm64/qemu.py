@@ -16,7 +16,7 @@ from support.node_process import clean_environment
 
 TESTS = Path(__file__).parents[1]
 PYTHON_VARIABLE = "NACOS_TEST_ARM64_PYTHON"
-PYTHON_VERSION = "3.11"
+PYTHON_VERSION = "3.14"
 PACKAGES = (f"python={PYTHON_VERSION}", "sysroot_linux-aarch64=2.17")
 """The oldest Python and the oldest glibc that the wheel supports."""
 

@@ -9,7 +9,7 @@ import subprocess
 import time
 from dataclasses import dataclass
 from itertools import cycle, islice
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from chaos.starvation import STARVED_S, StarvationWatch
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from support.network_namespaces import NamespaceCluster
     from support.node_process import NodeProcess
 
-Found = TypeVar("Found")
 
 _ADMIN = "/nacos/v3/admin/core"
 SLOW_LINK = "50mbit"
@@ -255,7 +254,7 @@ def _get(node: NodeProcess, path: str) -> Any:
     return answer.json["data"] if answer is not None and answer.status == 200 else None
 
 
-def wait_for(find: Callable[[], Found], within_s: float, pause_s: float = 0.5) -> Found:
+def wait_for[Found](find: Callable[[], Found], within_s: float, pause_s: float = 0.5) -> Found:
     """Return the first true result, or the last one after `within_s` seconds."""
     deadline = time.monotonic() + within_s
     while not (found := find()) and time.monotonic() < deadline:

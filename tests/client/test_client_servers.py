@@ -275,7 +275,7 @@ class _Proxy:
             async for piece in source:
                 if not self.is_cut:
                     await target.send(piece)
-        except (anyio.ClosedResourceError, anyio.BrokenResourceError):
+        except anyio.ClosedResourceError, anyio.BrokenResourceError:
             return
 
     async def break_after(self, seconds: float) -> None:

@@ -58,7 +58,7 @@ async def forward(target: int, protocols: list[str], near: Any) -> None:
             try:
                 async for piece in source:
                     await to.send(piece)
-            except (anyio.ClosedResourceError, anyio.BrokenResourceError):
+            except anyio.ClosedResourceError, anyio.BrokenResourceError:
                 pass
             tasks.cancel_scope.cancel()
 

@@ -6,16 +6,18 @@ import os
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from pathlib import Path
-from typing import Annotated, Any, Generic, Literal, NewType, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NewType, TypeAliasType, TypedDict
 
 import msgspec
 import pydantic
 import pytest
 from pydantic.alias_generators import to_camel
-from typing_extensions import TypeAliasType
 
 from nacos_core import SettingsError
 from support.settings import LIBRARIES, build, declare, refuse
+
+if TYPE_CHECKING:
+    from logging import Logger
 
 each_library = pytest.mark.parametrize("library", LIBRARIES)
 each_mode = pytest.mark.parametrize("spring", [False, True])
@@ -337,11 +339,8 @@ def test_null_for_a_text_is_empty_with_a_warning(caplog) -> None:
     assert 'taking the empty name in a.yaml as ""' in caplog.text
 
 
-Item = TypeVar("Item")
-
-
 @dataclass
-class Box(Generic[Item]):
+class Box[Item]:
     max_size: Item
 
 
@@ -353,7 +352,7 @@ class Renamed(msgspec.Struct, rename="camel"):
     max_size: str
 
 
-class Checked(pydantic.BaseModel, Generic[Item]):
+class Checked[Item](pydantic.BaseModel):
     max_size: Item
 
 
@@ -372,3 +371,12 @@ class Checked(pydantic.BaseModel, Generic[Item]):
 )
 def test_other_kinds_of_classes_follow_the_same_rules(library, kind, expected) -> None:
     assert read("a.yaml", "value.max-size: 1", kind, library) == expected
+
+
+def test_class_in_a_model_may_name_a_type_that_only_type_checkers_import() -> None:
+    @dataclass
+    class Logged:
+        log: ClassVar[Logger]
+        max_size: int
+
+    assert read("a.yaml", "value.max-size: 1", Logged, "pydantic") == Logged(1)

@@ -89,7 +89,7 @@ def _can_run(test: pytest.Item) -> bool:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     yield
     item.stash[_HAS_PASSED] = True
 
@@ -163,7 +163,7 @@ def _find_server() -> tuple[str, str]:
         try:
             state = anyio.run(_read_state, url)
             is_denied = http.get("v1/ns/service/list", params={"pageNo": 1, "pageSize": 1}).status_code == 403
-        except (httpx.HTTPError, HttpFailure):
+        except httpx.HTTPError, HttpFailure:
             state = None
     if state is None:
         raise pytest.UsageError(f"no Nacos answers at {SERVER}")

@@ -14,19 +14,19 @@ from support.paths import ROOT
 if TYPE_CHECKING:
     from pathlib import Path
 
-OLD, NEW, MISSING = "echo tool 1.63.0", "echo tool 99.0.0", "exit 127"
+OLD, NEW, MISSING = "echo tool 1.99.0", "echo tool 99.0.0", "exit 127"
 
 
 @pytest.mark.parametrize(
     ("cargo", "cc", "message"),
     [
-        (OLD, NEW, "Rust 1.88 or newer is needed: install it with rustup (cargo is 1.63.0)"),
-        (MISSING, NEW, "Rust 1.88 or newer is needed: install it with rustup (cargo is missing)"),
+        (OLD, NEW, "Rust 1.100 or newer is needed: install it with rustup (cargo is 1.99.0)"),
+        (MISSING, NEW, "Rust 1.100 or newer is needed: install it with rustup (cargo is missing)"),
         (NEW, MISSING, "a C compiler is needed: install gcc or clang (cc is missing)"),
     ],
 )
 def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo: str, cc: str, message: str) -> None:
-    for name in ("Makefile", "Cargo.toml"):
+    for name in ("Makefile", "Cargo.toml", ".python-version"):
         shutil.copy(ROOT / name, tmp_path)
     shutil.copytree(ROOT / "make", tmp_path / "make")
     for folder in ("bin", "rust/core", "rust/python"):

@@ -220,7 +220,6 @@ def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
 def unpack(archive: Path, folder: Path) -> Path:
     """Unpack an archive of `record` and return the data folder."""
     with tarfile.open(fileobj=io.BytesIO(archive.read_bytes())) as opened:
-        opened.extraction_filter = getattr(tarfile, "data_filter", None)  # since CPython 3.11.4
         opened.extractall(folder)
     return folder / "data"
 

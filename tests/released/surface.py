@@ -11,6 +11,7 @@ import json
 import pkgutil
 import re
 import urllib.request
+from annotationlib import Format, get_annotations
 from typing import Any
 
 import trio
@@ -63,7 +64,7 @@ def _describe(name: str, value: Any) -> dict[str, Any]:
     for base in reversed(value.__mro__):
         if not base.__module__.startswith("nacos_core"):
             continue
-        for attribute in {*vars(base), *vars(base).get("__annotations__", {})}:
+        for attribute in {*vars(base), *get_annotations(base, format=Format.FORWARDREF)}:
             if not attribute.startswith("_"):
                 member = inspect.getattr_static(value, attribute, None)
                 member = member.__func__ if isinstance(member, staticmethod | classmethod) else member

@@ -40,8 +40,8 @@ NAMESPACE, USER, PASSWORD = "dev", "writer", "password of writer"
 POLL_S = PATIENCE_S + 10
 """The SDK polls every 10 s."""
 SDK = ClientKind("python-ai", (), lambda: test_python.build(3, "ai_client.py"))
-# The router asks for Python 3.12, but runs on 3.11 as well.
-ROUTER = ClientKind("router", (), lambda: test_python.build("router", "router_client.py", "--ignore-requires-python"))
+ROUTER = ClientKind("router", (), lambda: test_python.build("router", "router_client.py", "3.14"))
+"""Its dependency orjson has no wheels for Python 3.15."""
 BINARY = bytes(range(256))
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import runpy
 import sys
+import sysconfig
 from pathlib import Path
 from typing import ClassVar
 
@@ -11,24 +13,27 @@ import pytest
 from harness import HERE, Allowance, ClientKind, build_if_changed, run
 from mcp_scenarios import McpServers
 from scenarios import Scenarios
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 
 FOLDER = HERE / "python"
 SETUPTOOLS = "setuptools==80.9.0"
 
 
-def build(name: int | str, program: str = "client.py", *options: str) -> list[str]:
-    """Create an environment from pinned packages, with `options` of pip, and return the command line of a program."""
+def build(name: int | str, program: str = "client.py", version: str = sysconfig.get_python_version()) -> list[str]:
+    """Create an environment of a version of Python from pinned packages, and return the command line of a program."""
     requirements = FOLDER / f"requirements-{name}.txt"
     environment = FOLDER / f".venv-{name}"
     python = environment / "bin" / "python"
 
     def install() -> None:
-        run([sys.executable, "-m", "venv", "--clear", "--without-pip", str(environment)], FOLDER)
+        find_python = runpy.run_path(str(ROOT / "build_backend" / "check_wheel.py"))["find_python"]
+        base = find_python(version, FOLDER / f".venv-{name}-base")
+        run([base, "-m", "venv", "--clear", "--without-pip", str(environment)], FOLDER)
         pip = [sys.executable, "-m", "pip", "--python", str(python), "install", "--no-deps", "--no-compile"]
         # Some packages have no wheels. With build isolation, pip would install setuptools again for each of them.
         run([*pip, SETUPTOOLS], FOLDER)
-        run([*pip, "--no-build-isolation", *options, "-r", str(requirements)], FOLDER)
+        run([*pip, "--no-build-isolation", "-r", str(requirements)], FOLDER)
 
     build_if_changed(environment, [requirements, Path(sys.executable)], install)
     return [str(python), str(FOLDER / program)]

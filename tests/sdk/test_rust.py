@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import sys
 import time
 from dataclasses import replace
 from functools import partial
@@ -58,11 +57,11 @@ class TestRust(Scenarios):
 
 @pytest.mark.sdk
 @pytest.mark.slow
-@pytest.mark.skipif(sys.version_info >= (3, 13), reason="the binding has wheels only up to CPython 3.12")
 class TestRust04:
     """Versions up to 0.5.1 refuse a response that lacks a field of Nacos 2. The Python binding needs no compiler."""
 
-    kind = ClientKind("rust-0.4", (), partial(test_python.build, "rust", "rust_binding_client.py"))
+    kind = ClientKind("rust-0.4", (), partial(test_python.build, "rust", "rust_binding_client.py", "3.12"))
+    """The binding has wheels only up to CPython 3.12."""
 
     def test_instances_are_listed_and_pushed(self, alice: Client, bob: Client) -> None:
         service, both = unique("orders"), [instance(1, metadata={"zone": "a"}), instance(2)]

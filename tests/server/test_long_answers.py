@@ -65,7 +65,7 @@ class Given:
         self.made_count = 0
         self.is_closed = False
 
-    async def parts(self) -> AsyncGenerator[bytes, None]:
+    async def parts(self) -> AsyncGenerator[bytes]:
         try:
             for part in self._parts:
                 if isinstance(part, Exception):
@@ -134,7 +134,7 @@ async def test_failure_before_the_first_part_is_raised() -> None:
 
 @pytest.mark.parametrize("lists", [[], [[]], [["a"]], [[], ["a", "b"], [], ["c"], []]])
 async def test_lists_are_joined_to_one_result(lists: list[list[str]]) -> None:
-    async def parts() -> AsyncGenerator[bytes, None]:
+    async def parts() -> AsyncGenerator[bytes]:
         for each in lists:
             yield to_json(each)
 

@@ -330,7 +330,7 @@ class World:
     def check_difference(self, change: Change, user):
         try:
             found = self.site.client(user).changes.diff(change.id)
-        except (nacos_core.NotFound, nacos_core.AccessDenied):  # a restricted user cannot tell these apart
+        except nacos_core.NotFound, nacos_core.AccessDenied:  # a restricted user cannot tell these apart
             require(not self.is_recent(change), "a recent change is listed", change)
             return
         require(not (found.missing and self.is_recent(change)), "a recent change has its difference", change)

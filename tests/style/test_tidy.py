@@ -27,7 +27,7 @@ CORE = ROOT / "rust" / "core" / "src"
 SOURCE_FOLDERS = ("make", "rust", "python", "tests", "benches", "docs")
 TOP_LEVEL = {
     *SOURCE_FOLDERS,
-    *(".ci", ".github", ".gitignore", "build_backend", "console", "deploy", "examples"),
+    *(".ci", ".github", ".gitignore", ".python-version", "build_backend", "console", "deploy", "examples"),
     *("ARCHITECTURE.md", "CHANGELOG.md", "README.md", "README.zh-CN.md", "SECURITY.md"),
     *("LICENSE", "THIRD-PARTY-LICENSES.txt"),
     *("Cargo.lock", "Cargo.toml", "Makefile", "pyproject.toml", "requirements-dev.txt", "rustfmt.toml"),

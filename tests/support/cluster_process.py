@@ -116,7 +116,7 @@ def ask(
     try:
         form, query = (named, None) if method == "POST" else (None, named)
         return call_http(node.port, method, path, query, form, node.headers, node.host, within_s, node.trust)
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return None
 
 

@@ -123,7 +123,7 @@ class Writer(threading.Thread):
             return "refused"
         try:
             answer = ask_http(connection, "POST", phrases.V1_CONFIG, form=form)
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             self._leave()
             self.unknown_count += 1
             return "unknown"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 import threading
 from contextlib import contextmanager
@@ -13,7 +12,6 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_CLONE_NEWNET = 0x4000_0000
 _OF_THIS_THREAD = "/proc/thread-self/ns/net"
 _inside: list[threading.Thread] = []
 
@@ -29,13 +27,13 @@ def own_network() -> Iterator[None]:
     """
     older_threads = set(threading.enumerate())
     with open(_OF_THIS_THREAD, "rb") as outside:
-        _call("unshare", _CLONE_NEWNET)
+        os.unshare(os.CLONE_NEWNET)
         _inside.append(threading.current_thread())
         try:
             yield
         finally:
             _inside.pop()
-            _call("setns", outside.fileno(), _CLONE_NEWNET)
+            os.setns(outside, os.CLONE_NEWNET)
     for thread in set(threading.enumerate()) - older_threads:
         thread.join(PATIENCE_S)
         assert not thread.is_alive(), f"{thread} could serve later tests from the wrong network"
@@ -43,8 +41,3 @@ def own_network() -> Iterator[None]:
 
 def is_in_own_network() -> bool:
     return bool(_inside)
-
-
-def _call(function: str, *arguments: int) -> None:
-    if getattr(ctypes.CDLL(None, use_errno=True), function)(*arguments):  # os has these functions from Python 3.12 on
-        raise OSError(ctypes.get_errno(), f"{function}: {os.strerror(ctypes.get_errno())}")

@@ -2,9 +2,6 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-Value = TypeVar("Value")
 
 PATIENCE_S = 60.0
 """Much longer than a slow machine needs, so that only a missing event exceeds it.
@@ -19,7 +16,7 @@ def pause_after(began: float) -> None:
     time.sleep(min(0.01 + (time.monotonic() - began) / 10, 0.25))
 
 
-def wait_until(read: Callable[[], Value]) -> Value:
+def wait_until[Value](read: Callable[[], Value]) -> Value:
     """Return the first true result."""
     began = time.monotonic()
     while not (value := read()):

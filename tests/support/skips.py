@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import os
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import pytest
 
 if TYPE_CHECKING:
     from collections.abc import Generator
-
-Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 
 
 def is_ci() -> bool:
@@ -43,7 +41,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
             terminalreporter.line(f"    {path}: {tests}")
 
 
-def _fail_skip_in_ci(report: Report) -> Report:
+def _fail_skip_in_ci[Report: (pytest.TestReport, pytest.CollectReport)](report: Report) -> Report:
     is_expected_failure = hasattr(report, "wasxfail")  # pytest reports it as a skip
     if report.skipped and not is_expected_failure and is_ci():
         report.longrepr = f"with CI=true no test may be skipped: {_reason(report)}"

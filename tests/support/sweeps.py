@@ -8,19 +8,18 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import pytest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-Value = TypeVar("Value")
 
 IS_WHOLE = {"whole": True, "part": False}[os.environ.get("NACOS_TEST_SWEEPS", "whole")]
 
 
-def part(count: int, values: Iterable[Value]) -> list[Value]:
+def part[Value](count: int, values: Iterable[Value]) -> list[Value]:
     """Return all values, or for `make test` only `count` of them: the first, and others at even distances."""
     listed = list(values)
     if IS_WHOLE or len(listed) <= count:
@@ -28,7 +27,7 @@ def part(count: int, values: Iterable[Value]) -> list[Value]:
     return [listed[number * len(listed) // count] for number in range(count)]
 
 
-def extent(of_part: Value, of_whole: Value) -> Value:
+def extent[Value](of_part: Value, of_whole: Value) -> Value:
     """Return the size of a sweep in this run."""
     return of_whole if IS_WHOLE else of_part
 

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from types import FrameType
 
-T = TypeVar("T")
 
-
-def within_steps(steps_max: int, call: Callable[..., T], *arguments: object) -> T:
+def within_steps[T](steps_max: int, call: Callable[..., T], *arguments: object) -> T:
     """Return the result of a call. Fail as soon as it has run more than `steps_max` lines of Python."""
     steps = 0
 

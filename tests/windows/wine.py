@@ -17,7 +17,7 @@ from support.node_process import NodeProcess, clean_environment
 from windows.programs import NODE_VARIABLE, PASSWORD
 
 HERE = Path(__file__).parent
-PYTHON_VERSION = "3.12"
+PYTHON_VERSION = "3.14"
 LOCALE = os.environ.get("NACOS_TEST_WINDOWS_LOCALE", "C.UTF-8")
 """It selects the code page."""
 ONLY_ON_WINDOWS = ("colorama", "cffi")

@@ -1,13 +1,11 @@
 """Decodes answers into the types of ``results``. Only this module knows which fields older servers omit."""
 
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec import inspect
 
 from nacos_core.client.errors import ServerRefused
-
-Answer = TypeVar("Answer")
 
 _OMITTED: Final[dict[str, dict[str, object]]] = {
     "ApplyDetails": {"values": []},
@@ -33,7 +31,7 @@ _OMITTED: Final[dict[str, dict[str, object]]] = {
 """By the name of the type, so that a command imports only the types that it needs."""
 
 
-def decode(data: object, type: type[Answer]) -> Answer:
+def decode[Answer](data: object, type: type[Answer]) -> Answer:
     """Return the data of a response as this type. Raise ``ServerRefused`` if it has another form."""
     try:
         try:

@@ -15,7 +15,7 @@ from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from nacos_core import limits
 from nacos_core.client import threads
@@ -56,8 +56,6 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
-Result = TypeVar("Result")
-Target = TypeVar("Target")
 
 _EXIT_SECONDS: Final = 5.0
 """Maximum time that open clients delay the end of the program."""
@@ -105,7 +103,7 @@ class _Background:
         """Return the asynchronous client without waiting; None if it is not open."""
         return self._started.get() if self._started.is_set and self._end is None else None
 
-    def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def wait_for[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine of the client and return its result. An exception in this thread, as by Ctrl-C, cancels it.
 
         Raises:
@@ -205,7 +203,7 @@ class _Background:
             await self._loop.shutdown_asyncgens()
 
 
-class _Part(Part[Target]):
+class _Part[Target](Part[Target]):
     """Blocking methods of one part of the client."""
 
     def __init__(

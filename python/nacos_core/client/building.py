@@ -4,7 +4,7 @@ import logging
 import os
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from nacos_core.client import documents, reasons
 from nacos_core.client.binding.binder import Binder, Entry, Remark
@@ -18,8 +18,6 @@ from nacos_core.client.binding.variables import VariableNames
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.errors import SettingsError
-
-Value = TypeVar("Value")
 
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
@@ -53,7 +51,7 @@ class _Warning(NamedTuple):
     suggestion: str = ""
 
 
-class Builder(Generic[Value]):
+class Builder[Value]:
     """The arguments of ``ConfigClient.live`` that decide what contents mean."""
 
     def __init__(

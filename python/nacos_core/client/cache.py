@@ -9,7 +9,6 @@ import logging
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Generic, TypeVar, TypeVarTuple
 
 import anyio
 import anyio.to_thread
@@ -25,11 +24,8 @@ _logger = logging.getLogger(__name__)
 _NAME_CHARACTERS = 60
 _DIGEST_CHARACTERS = 16
 
-Value = TypeVar("Value")
-Arguments = TypeVarTuple("Arguments")
 
-
-class _Entry(msgspec.Struct, Generic[Value]):
+class _Entry[Value](msgspec.Struct):
     """Content of a file. It includes the key, because the file name contains only a digest of the key."""
 
     key: Key
@@ -65,7 +61,7 @@ class Cache:
         if self._folder is not None:
             await self._run_serialized(_remove, self._path(kind, key))
 
-    async def load(self, kind: str, key: Key, type: type[Value]) -> Value | None:
+    async def load[Value](self, kind: str, key: Key, type: type[Value]) -> Value | None:
         """Return the saved value; None if there is no readable one."""
         if self._folder is None:
             return None
@@ -88,7 +84,9 @@ class Cache:
             readable = f"_{readable}"
         return self._folder / kind / f"{readable}-{digest}.json"
 
-    async def _run_serialized(self, action: Callable[[bool, *Arguments], None], *arguments: *Arguments) -> None:
+    async def _run_serialized[*Arguments](
+        self, action: Callable[[bool, *Arguments], None], *arguments: *Arguments
+    ) -> None:
         """Run one action at a time, so that the latest value is kept."""
         async with self._lock:
             try:

@@ -5,7 +5,7 @@ import math
 from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import anyio
 import msgspec
@@ -33,7 +33,6 @@ CLIENT_ACCESS_SECONDS: Final = 10.0
 """Interval in which a client with a login renews the watches of its settings. After a change of the password or the
 permissions, a server just stops its pushes."""
 
-Value = TypeVar("Value")
 
 _CACHE: Final = "config"
 _ABSENT: Final = 300
@@ -268,7 +267,7 @@ class ConfigClient:
         self._reporter.note(_PROGRAM, (config.group, config.data_id), Verdict(config.md5, reason))
         await self._reporter.flush()
 
-    async def live(
+    async def live[Value](
         self,
         data_ids: str | Sequence[str],
         schema: type[Value],
@@ -346,7 +345,7 @@ class ConfigClient:
                 self._outages.forget(settings)
 
     @contextmanager
-    def _watch(
+    def _watch[Value](
         self, known: Sequence[tuple[str, str, Config | None]], read: Callable[[list[_Watched]], Value]
     ) -> Iterator[LatestValue[Value]]:
         """Watch configurations, given with group, data id and the version that the caller has. No server is needed."""

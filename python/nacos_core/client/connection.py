@@ -191,7 +191,7 @@ class Connection:
             except ssl.SSLError as error:
                 self.tls_error, self.reason = error, str(error)
                 return
-            except (anyio.EndOfStream, anyio.BrokenResourceError, anyio.ClosedResourceError):
+            except anyio.EndOfStream, anyio.BrokenResourceError, anyio.ClosedResourceError:
                 events = self._engine.closed_by_peer()
             for event in events:
                 self._handle(event)

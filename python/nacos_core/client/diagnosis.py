@@ -261,7 +261,7 @@ async def _describe_room(
             headers = AGENT | ({"accessToken": token} if token else {})
             response = await http.get(server, _STORAGE_PATH, headers=headers)
         stored = msgspec.json.decode(response.body, type=_Storage).data
-    except (HttpFailure, msgspec.MsgspecError):
+    except HttpFailure, msgspec.MsgspecError:
         return []
     parts = {"configurations": stored.configs_bytes, "history": stored.history_bytes, "other data": stored.other_bytes}
     if sum(parts.values()) < _MIB:
@@ -377,7 +377,7 @@ async def _check_grpc(server: "ServerAddress", tls: "Tls | None", timeout_second
     except OSError as error:
         text = f"no connection to port {port} ({first_reason(error)}): clients expect gRPC at the HTTP port + 1000"
         return _problem("gRPC", f"{text}, so open it in firewalls and container settings")
-    except (anyio.BrokenResourceError, anyio.EndOfStream):
+    except anyio.BrokenResourceError, anyio.EndOfStream:
         return _problem("gRPC", f"port {port} closes connections: forward it to port 9848 of the server as TCP")
 
 

@@ -64,7 +64,7 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
         raise
     except Malformed as error:
         raise InvalidSettings(f"it is not valid {format.upper()}: {error}") from None
-    except (ValueError, OverflowError, RecursionError):
+    except ValueError, OverflowError, RecursionError:
         raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
 
 

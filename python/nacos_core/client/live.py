@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 from inspect import isawaitable
-from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 import anyio
 from anyio.abc import TaskGroup
@@ -24,7 +24,6 @@ from nacos_core.common.names import Key
 if TYPE_CHECKING:
     from nacos_core.client.building import Builder
 
-Value = TypeVar("Value")
 
 CLIENT_CALLBACK_SECONDS: Final = 30.0
 """Time after which a callback that has not returned makes its settings stale, because later changes wait for it."""
@@ -50,7 +49,7 @@ class Source(Protocol):
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
 
 
-class LiveSettings(Generic[Value]):
+class LiveSettings[Value]:
     """Settings that reload. ``client.config.live`` returns them. Any thread may use them."""
 
     value: Value

@@ -10,17 +10,14 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from functools import wraps
 from types import TracebackType
-from typing import Any, Generic, ParamSpec, TypeVar
+from typing import Any
 
 import anyio
-
-Arguments = ParamSpec("Arguments")
-Opened = TypeVar("Opened")
 
 _logger = logging.getLogger(__name__)
 
 
-def in_own_task(
+def in_own_task[**Arguments, Opened](
     open: Callable[Arguments, AbstractAsyncContextManager[Opened]],
 ) -> Callable[Arguments, AbstractAsyncContextManager[Opened]]:
     """Decorate a function whose block opens without a long wait."""
@@ -32,7 +29,7 @@ def in_own_task(
     return wrap
 
 
-class _Block(Generic[Opened]):
+class _Block[Opened]:
     """The event loop is known only when the block is entered."""
 
     def __init__(self, block: AbstractAsyncContextManager[Opened]) -> None:
@@ -47,7 +44,7 @@ class _Block(Generic[Opened]):
         return await self._block.__aexit__(*error)
 
 
-class _HeldBlock(Generic[Opened]):
+class _HeldBlock[Opened]:
     """As with a task group, a failure inside cancels the opening task, and the end of the block raises it."""
 
     def __init__(self, block: AbstractAsyncContextManager[Opened]) -> None:
@@ -99,7 +96,7 @@ class _HeldBlock(Generic[Opened]):
                 await self._must_close.wait()
                 if self._error_of_caller:
                     raise self._error_of_caller
-        except (asyncio.CancelledError, GeneratorExit):
+        except asyncio.CancelledError, GeneratorExit:
             raise  # the event loop ends
         except BaseException as error:
             if error is not self._error_of_caller:

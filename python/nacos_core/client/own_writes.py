@@ -1,7 +1,7 @@
 """Lets a client read its own writes. Nacos confirms a write a moment before its reads show it."""
 
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import anyio
 
@@ -11,15 +11,13 @@ CLIENT_OWN_WRITE_SECONDS: Final = 2.0
 """Time after a write in which a read at Nacos waits for it. It never appears if another client has replaced it."""
 _PAUSE_SECONDS: Final = 0.05
 
-State = TypeVar("State")
-
 
 class _Write(NamedTuple):
     until: float
     is_in: Callable[..., bool]
 
 
-class OwnWrites(Generic[State]):
+class OwnWrites[State]:
     """The latest writes of a client that no read has shown yet."""
 
     def __init__(self, session: Session) -> None:

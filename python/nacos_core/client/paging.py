@@ -6,7 +6,7 @@ from typing import Any
 
 async def read_pages(
     request: Callable[[dict[str, str]], Awaitable[Any]], size: int
-) -> AsyncGenerator[tuple[list[Any], int], None]:
+) -> AsyncGenerator[tuple[list[Any], int]]:
     """Yield the items of each page that has some, with the total number of items.
 
     Args:

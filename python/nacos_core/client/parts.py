@@ -1,16 +1,14 @@
 """The parts for administration, as attributes of both clients. Each is imported at its first use."""
 
 from importlib import import_module
-from typing import Any, Generic, Protocol, Self, TypeVar, overload
-
-Part = TypeVar("Part")
+from typing import Any, Protocol, Self, overload
 
 
 class _Owner(Protocol):
     def _open_part(self, module: Any, name: str) -> Any: ...
 
 
-class LazyPart(Generic[Part]):
+class LazyPart[Part]:
     """The class with this name in a module of ``administration``, or its blocking form."""
 
     def __init__(self, module: str, name: str) -> None:

@@ -6,7 +6,7 @@ import random
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 import anyio
 import msgspec
@@ -61,8 +61,6 @@ _SEARCH_PAUSE_SECONDS: Final = 0.5
 _SEARCH_PAUSE_SECONDS_MAX: Final = 10.0
 """Pause between searches for a current member. It doubles up to the maximum."""
 
-Response = TypeVar("Response", bound="GrpcResponse")
-
 
 class GrpcResponse(msgspec.Struct, rename="camel", kw_only=True):
     """Fields that all responses have."""
@@ -94,7 +92,7 @@ MoveGuard = Callable[[Connected], AbstractAsyncContextManager[None]]
 class Requests(Protocol):
     """A session, or its fallback to HTTP."""
 
-    async def request(
+    async def request[Response: GrpcResponse](
         self, type: str, fields: object, response_type: type[Response], *, is_repeatable: bool = True
     ) -> Response:
         """Send a request, and return the response."""
@@ -262,7 +260,7 @@ class Session:
                 self._kind = self.connection_number, error.code == NO_HANDLER
         return self._kind[1]
 
-    async def request(
+    async def request[Response: GrpcResponse](
         self,
         type: str,
         fields: object,
@@ -323,7 +321,7 @@ class Session:
                 "pytest-asyncio, give the fixture and the test the same loop_scope"
             )
 
-    def _read(self, current: Connected, body: bytes, response_type: type[Response]) -> Response:
+    def _read[Response: GrpcResponse](self, current: Connected, body: bytes, response_type: type[Response]) -> Response:
         try:
             status = msgspec.json.decode(body, type=GrpcResponse)
             if status.result_code == _OK:
@@ -533,7 +531,7 @@ class Session:
                 reasons.append(f"no connection to port {port} within {limits.CLIENT_CONNECT_SECONDS:g} s")
             except ssl.SSLError as error:
                 reasons.append(f"no TLS with port {port}: {explain(error, self._tls)}")
-            except (anyio.BrokenResourceError, anyio.EndOfStream):
+            except anyio.BrokenResourceError, anyio.EndOfStream:
                 reasons.append(f"port {port} closed the connection during the TLS handshake: without TLS, use http://")
             except OSError as error:
                 reasons.append(f"no connection to port {port} ({explain(error, None)})")

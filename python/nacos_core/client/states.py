@@ -1,16 +1,13 @@
 """The former name of ``LatestValue``."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 import anyio
 
 from nacos_core.common.latest_value import LatestValue
 
-State = TypeVar("State")
 
-
-class States(LatestValue[State]):
+class States[State](LatestValue[State]):
     """Watch a value that changes, on the event loop of the caller."""
 
     def __init__(self, read: Callable[[], State]) -> None:

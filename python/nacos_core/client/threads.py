@@ -18,15 +18,13 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from importlib import import_module
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 from weakref import WeakSet
 
 import anyio.to_thread
 
 from nacos_core.system.clock import monotonic_seconds
 from nacos_core.system.platforms import PLATFORM
-
-Result = TypeVar("Result")
 
 _PAUSE_SECONDS: Final = 20.0
 """Maximum time that a fork waits for an event loop to finish its step. On a busy machine, an import takes seconds."""
@@ -74,7 +72,7 @@ def note_program(*, is_forked: bool) -> None:
         _program_hub = import_module("gevent").get_hub()
 
 
-class Outcome(Generic[Result]):
+class Outcome[Result]:
     """A result that one thread sets, and for which other threads or greenlets wait."""
 
     _value: Result
@@ -163,7 +161,7 @@ class Thread:
             self._ended.set(native_id)
 
 
-async def run_callback(callback: Callable[[Any], Result], argument: object) -> Result:
+async def run_callback[Result](callback: Callable[[Any], Result], argument: object) -> Result:
     """Run code of the program outside the event loop: in a thread, or with gevent among the program's greenlets."""
     if _program_hub is None or not _is_patched():
         return await anyio.to_thread.run_sync(callback, argument, abandon_on_cancel=True)
@@ -189,7 +187,7 @@ class _LookupThreads(ThreadPoolExecutor):
     The standard executor refuses work after the end of the main thread, and delays the end of the program.
     """
 
-    def submit(self, call: Callable[..., Result], /, *arguments: Any, **named: Any) -> Future[Result]:
+    def submit[Result](self, call: Callable[..., Result], /, *arguments: Any, **named: Any) -> Future[Result]:
         future: Future[Result] = Future()
 
         def run() -> None:

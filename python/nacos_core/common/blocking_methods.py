@@ -5,17 +5,11 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager, suppress
 from functools import wraps
 from inspect import signature
-from typing import Any, Concatenate, Generic, ParamSpec, Protocol, Self, TypeVar, get_args
+from typing import Any, Concatenate, Protocol, Self, get_args
 
 from nacos_core.common.items import Items
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.errors import NacosCoreError
-
-Owned = TypeVar("Owned", covariant=True)
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
-State = TypeVar("State")
-Target = TypeVar("Target")
 
 
 class Loop(Protocol):
@@ -26,11 +20,11 @@ class Loop(Protocol):
     was_closed: bool
     """The program has ended the loop on purpose."""
 
-    def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def wait_for[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine in the loop and return its result."""
 
 
-class Part(ABC, Generic[Owned]):
+class Part[Owned](ABC):
     """The blocking methods of one object."""
 
     @abstractmethod
@@ -42,7 +36,7 @@ class Part(ABC, Generic[Owned]):
         return named
 
 
-class FoundPart(Part[Target]):
+class FoundPart[Target](Part[Target]):
     """The blocking methods of the object that a function returns."""
 
     def __init__(self, find: Callable[[], tuple[Loop, Target]]) -> None:
@@ -52,7 +46,7 @@ class FoundPart(Part[Target]):
         return self._find_target()
 
 
-class Changes(Generic[State]):
+class Changes[State]:
     """An iterator over a value that changes: the current one, then the latest after each change.
 
     A slow consumer skips intermediate values. The iteration ends when the ``with`` block or the client is closed.
@@ -105,7 +99,7 @@ class Changes(Generic[State]):
         self._values.notify()
 
 
-def blocking(
+def blocking[Target, **Parameters, Result](
     method: Callable[Concatenate[Target, Parameters], Coroutine[Any, Any, Result]],
     then: Callable[[Any, Any], None] = lambda part, result: None,
 ) -> Callable[Concatenate[Part[Target], Parameters], Result]:
@@ -129,7 +123,7 @@ def blocking(
     return call
 
 
-def calling(
+def calling[Target, **Parameters, Result](
     method: Callable[Concatenate[Target, Parameters], Result],
 ) -> Callable[Concatenate[Part[Target], Parameters], Result]:
     """Do the same for a method that does not wait."""
@@ -141,7 +135,7 @@ def calling(
     return blocking(in_loop)
 
 
-def blocking_items(
+def blocking_items[Target, **Parameters, Result](
     method: Callable[Concatenate[Target, Parameters], Items[Result]],
 ) -> Callable[Concatenate[Part[Target], Parameters], Iterator[Result]]:
     """Do the same for a method that returns a list in pages."""
@@ -159,7 +153,7 @@ def blocking_items(
     return iterate
 
 
-def blocking_block(
+def blocking_block[Target, **Parameters, Result](
     method: Callable[Concatenate[Target, Parameters], AbstractAsyncContextManager[Result]],
 ) -> Callable[Concatenate[Part[Target], Parameters], AbstractContextManager[Result]]:
     """Do the same for a method that returns an asynchronous context manager. An error of the block takes precedence."""
@@ -187,7 +181,7 @@ def blocking_block(
     return block
 
 
-def blocking_iterator(
+def blocking_iterator[Target, **Parameters, State](
     method: Callable[Concatenate[Target, Parameters], AbstractAsyncContextManager[LatestValue[State]]],
 ) -> Callable[Concatenate[Part[Target], Parameters], AbstractContextManager[Changes[State]]]:
     """Do the same for a method that returns an asynchronous context manager with an iterator."""
@@ -220,7 +214,7 @@ def blocking_iterator(
     return iterate
 
 
-def _in_place_of(method: Callable[..., object]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
+def _in_place_of[Result](method: Callable[..., object]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
     """Work like ``wraps``, and refuse unknown arguments at the call.
 
     A context manager sees its arguments only at ``with``. So a callback, which other clients take, would be ignored.
@@ -241,7 +235,7 @@ def _in_place_of(method: Callable[..., object]) -> Callable[[Callable[..., Resul
     return decorate
 
 
-async def _enter(manager: AbstractAsyncContextManager[Result]) -> Result:
+async def _enter[Result](manager: AbstractAsyncContextManager[Result]) -> Result:
     return await manager.__aenter__()
 
 

@@ -4,13 +4,10 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from functools import wraps
 from inspect import signature
-from typing import Generic, NamedTuple, ParamSpec, Self, TypeVar, get_args
-
-Item = TypeVar("Item")
-Parameters = ParamSpec("Parameters")
+from typing import NamedTuple, Self, get_args
 
 
-class Page(NamedTuple, Generic[Item]):
+class Page[Item](NamedTuple):
     """A part of a list."""
 
     items: Sequence[Item]
@@ -18,7 +15,7 @@ class Page(NamedTuple, Generic[Item]):
     """Where the next part begins; None after the last one."""
 
 
-class Items(Generic[Item]):
+class Items[Item]:
     """An asynchronous iterator that reads its next page when it needs it. A loop may leave it at any time.
 
     Args:
@@ -48,7 +45,9 @@ class Items(Generic[Item]):
         return items
 
 
-def one_page(method: Callable[Parameters, Awaitable[Sequence[Item]]]) -> Callable[Parameters, Items[Item]]:
+def one_page[**Parameters, Item](
+    method: Callable[Parameters, Awaitable[Sequence[Item]]],
+) -> Callable[Parameters, Items[Item]]:
     """Give a list that the server sends whole the form of all other lists."""
 
     @wraps(method)

@@ -1,9 +1,7 @@
 """Watch a value that changes."""
 
 from collections.abc import Awaitable, Callable
-from typing import Generic, Protocol, Self, TypeVar
-
-State = TypeVar("State")
+from typing import Protocol, Self
 
 
 class Event(Protocol):
@@ -19,7 +17,7 @@ class Event(Protocol):
         """Wait until the event is set."""
 
 
-class LatestValue(Generic[State]):
+class LatestValue[State]:
     """An endless asynchronous iterator over a value: the current one, then the latest after each change.
 
     A slow consumer skips intermediate values.

@@ -78,7 +78,7 @@ def _advise(data: bytes) -> str:
 def _is_in(data: bytes, encoding: str) -> bool:
     try:
         data.decode(encoding)
-    except (ValueError, LookupError):
+    except ValueError, LookupError:
         return False
     return True
 

@@ -251,7 +251,7 @@ def existing(folder: Path, names: list[str]) -> list[Path]:
     """
     try:
         present = set(os.listdir(folder))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
     except OSError as error:
         raise unreadable(folder, error) from None

@@ -78,7 +78,7 @@ def _write_replacement(first: int, before: str, removed: str, added: str, after:
     """Yield one hunk. It never splits the texts, because millions of short lines would exhaust the memory."""
     end = first + _count_lines(before) + _count_lines(after)
     yield f"@@ -{_range(first, end + _count_lines(removed))} +{_range(first, end + _count_lines(added))} @@\n"
-    yield from map(_mark, " -+ ", (before, removed, added, after))
+    yield from map(_mark, " -+ ", (before, removed, added, after), strict=True)
 
 
 def _write_hunks(first: int, before: str, removed: str, added: str, after: str) -> Iterator[str]:

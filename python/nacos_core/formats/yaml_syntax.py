@@ -49,7 +49,7 @@ class _Metered(yaml.BaseLoader):
         """Refuse an escape beyond Unicode like any other mistake."""
         try:
             token: yaml.ScalarToken = super().scan_flow_scalar(style)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise Malformed.at(self.get_mark(), "the escape is no character") from None
         return token
 

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import CancelledError, Future
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import trio
 
@@ -17,14 +17,12 @@ from nacos_core.system.platforms.green_threads import refuse_green_threads
 
 _logger = logging.getLogger(__name__)
 
-Resource = TypeVar("Resource")
-Result = TypeVar("Result")
 
 _EXIT_SECONDS: Final = 5.0
 """Maximum wait for the end of a server at the end of the program or after an error."""
 
 
-class Background(Generic[Resource]):
+class Background[Resource]:
     """An event loop in a daemon thread. It opens a resource and keeps it open until ``stop``.
 
     Args:
@@ -72,7 +70,7 @@ class Background(Generic[Resource]):
         """Wait under asyncio until the resource is open."""
         return await _await(self._started)
 
-    def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def wait_for[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine in the event loop. An exception in this thread, as by Ctrl-C, cancels it.
 
         Raises:
@@ -81,13 +79,13 @@ class Background(Generic[Resource]):
         with self._submit(work) as future:
             return _result(future)
 
-    async def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+    async def run[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Do the same from a task of asyncio."""
         with self._submit(work) as future:
             return await _await(future)
 
     @contextmanager
-    def _submit(self, work: Coroutine[Any, Any, Result]) -> Iterator[Future[Result]]:
+    def _submit[Result](self, work: Coroutine[Any, Any, Result]) -> Iterator[Future[Result]]:
         future: Future[Result] = Future()
         scope = trio.CancelScope()
 
@@ -178,7 +176,7 @@ def find_background() -> Background[Any] | None:
     return getattr(_own, "background", None)
 
 
-async def _await(future: Future[Result]) -> Result:
+async def _await[Result](future: Future[Result]) -> Result:
     import asyncio
 
     def wake(_: object) -> None:
@@ -191,7 +189,7 @@ async def _await(future: Future[Result]) -> Result:
     return _result(future)
 
 
-def _result(future: Future[Result]) -> Result:
+def _result[Result](future: Future[Result]) -> Result:
     """Wait for a result. Raise errors of this package without the frames of the other thread."""
     try:
         return future.result()

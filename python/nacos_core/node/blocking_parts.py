@@ -3,17 +3,15 @@
 from collections.abc import Callable
 from functools import cache
 from inspect import signature
-from typing import Any, TypeVar
+from typing import Any
 
 from nacos_core.common.blocking_methods import Part, blocking, blocking_iterator, calling
 from nacos_core.node.background import Background
 from nacos_core.node.clients import PointsToClient
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 
-Target = TypeVar("Target")
 
-
-class _Part(Part[Target], PointsToClient):
+class _Part[Target](Part[Target], PointsToClient):
     """Blocking methods of one part of a node.
 
     Args:

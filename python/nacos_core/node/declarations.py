@@ -1,7 +1,7 @@
 """Connects the parts of the server with the features that declare an interest in them."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from nacos_core.node.runtime import Traffic
@@ -10,11 +10,10 @@ if TYPE_CHECKING:
     from nacos_core.server.push.long_poll import WaitingRequest
     from nacos_core.server.writes import Step
 
-Argument = TypeVar("Argument")
-Part = TypeVar("Part")
 
-
-def create_one(declared: Iterable[Callable[[Argument], Part] | None], argument: Argument) -> Part | None:
+def create_one[Argument, Part](
+    declared: Iterable[Callable[[Argument], Part] | None], argument: Argument
+) -> Part | None:
     """Create the part that one feature at most may declare. Raise ``ValueError`` if several do."""
     factories = [each for each in declared if each is not None]
     if len(factories) > 1:

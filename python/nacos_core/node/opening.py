@@ -4,7 +4,7 @@ import logging
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, AsyncContextDecorator, asynccontextmanager
 from pathlib import Path
-from typing import Any, Final, Generic, TypeVar, Unpack
+from typing import Any, Final, Unpack
 
 import trio
 
@@ -23,14 +23,11 @@ from nacos_core.settings.arguments import ClusterArguments, NodeArguments
 from nacos_core.system.forks import open_temporary_folder
 from nacos_core.system.logs import log_to_stderr
 
-Opened = TypeVar("Opened")
-Blocking = TypeVar("Blocking")
-
 _EMBEDDED: Final = Runtime(shares_interpreter=True)
 OF_ONE_MEMBER: Final = frozenset({"host", "port", "peer_port", "data", "cluster", "join", "advertise"})
 
 
-class Opening(AsyncContextDecorator, Generic[Opened, Blocking]):
+class Opening[Opened, Blocking](AsyncContextDecorator):
     """A block with nodes, for ``async with`` and for ``with``. Outside of trio they run in a thread of their own."""
 
     def __init__(

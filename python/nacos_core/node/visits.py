@@ -4,15 +4,11 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import cache, wraps
 from inspect import signature
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.node.background import Background, find_background
 from nacos_core.node.runtime import check_runs_on_trio
-
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
-Owner = TypeVar("Owner", bound="Visited")
 
 
 class Visited:
@@ -39,7 +35,7 @@ def _list_parameters(method: Callable[..., object]) -> set[str]:
     return set(signature(method).parameters)
 
 
-def awaited(
+def awaited[Owner: "Visited", **Parameters, Result](
     method: Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]],
 ) -> Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]]:
     """Run an asynchronous method in the loop of its object."""
@@ -55,7 +51,7 @@ def awaited(
     return call
 
 
-def called(
+def called[Owner: "Visited", **Parameters, Result](
     method: Callable[Concatenate[Owner, Parameters], Result],
 ) -> Callable[Concatenate[Owner, Parameters], Result]:
     """Do the same for a method that reads the memory of the node."""
@@ -72,7 +68,7 @@ def called(
     return call
 
 
-def watched(
+def watched[Owner: "Visited", **Parameters, Result](
     method: Callable[Concatenate[Owner, Parameters], AbstractAsyncContextManager[LatestValue[Result]]],
 ) -> Callable[Concatenate[Owner, Parameters], AbstractAsyncContextManager[LatestValue[Result]]]:
     """Do the same for a method whose block has an iterator."""
@@ -96,7 +92,7 @@ def watched(
     return visit
 
 
-class _FarValue(LatestValue[Result]):
+class _FarValue[Result](LatestValue[Result]):
     """The values of another loop. A cancelled wait must lose none, so the next one begins with the latest."""
 
     def __init__(self, home: Background[Any], values: LatestValue[Result]) -> None:

@@ -5,7 +5,7 @@ they have their default value: a feature that nobody uses leaves the bytes uncha
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 import msgspec
 
@@ -16,7 +16,6 @@ from nacos_core.replication.versions import SNAPSHOT_VERSION
 if TYPE_CHECKING:
     from nacos_core import _core
 
-Saved = TypeVar("Saved", bound=msgspec.Struct)
 
 _BEFORE_STORES: Final = ("version", "administrator")
 _AFTER_STORES: Final = ("namespaces", "locks", "switches", "quota_defaults", "quotas", "accounts")
@@ -28,7 +27,7 @@ _UNCOMPARED: Final = ("member_versions", "version")
 
 
 @runtime_checkable
-class Stored(Protocol[Saved]):
+class Stored[Saved: msgspec.Struct](Protocol):
     """A part of the replicated state that snapshots contain."""
 
     saved_type: type[Saved]

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, Union, cast, runtime_checkable
+from typing import TYPE_CHECKING, Any, Final, Protocol, Union, cast, runtime_checkable
 
 import msgspec
 
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 FAILURES_KEPT_COUNT: Final = 1000
-
-AnyPart = TypeVar("AnyPart")
 
 
 @cache
@@ -129,7 +127,7 @@ class StateMachine:
         self._interceptor = interceptors[0] if interceptors else None
         self._observers = [each for each in self._parts.values() if isinstance(each, EntryObserver)]
 
-    def __getitem__(self, kind: type[AnyPart]) -> AnyPart:
+    def __getitem__[AnyPart](self, kind: type[AnyPart]) -> AnyPart:
         return cast("AnyPart", self._parts[kind])
 
     def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[StoredOutcome]:

@@ -5,14 +5,12 @@ the alias.
 """
 
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final, Generic, Self, TypeVar, overload
-
-Value = TypeVar("Value")
+from typing import Any, Final, Self, overload
 
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 
 
-class Alias(Generic[Value]):
+class Alias[Value]:
     """Another name of a field."""
 
     def __init__(self, field: str) -> None:

@@ -1,7 +1,7 @@
 """Runs long client requests in the background, in short slices between other work."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -20,10 +20,6 @@ BACKGROUND_THREADS_COUNT: Final = 2
 """Threads for ``run_in_thread``. They share the interpreter lock with the event loop, so more would only delay it."""
 SMALL_INPUT_BYTES_MAX: Final = 64 * 1024
 """Computations on smaller inputs have a thread of their own, so that they never wait for a large one."""
-
-
-Arguments = TypeVarTuple("Arguments")
-Returned = TypeVar("Returned")
 
 
 class Background:
@@ -85,7 +81,7 @@ class Background:
                     is_done = piece()
                 await trio.lowlevel.checkpoint()
 
-    async def for_each(self, items: Iterable[Returned], do: Callable[[Returned], object]) -> None:
+    async def for_each[Returned](self, items: Iterable[Returned], do: Callable[[Returned], object]) -> None:
         """Call ``do`` for each item, in slices."""
         rest = iter(items)
 
@@ -101,12 +97,14 @@ class Background:
         """Run a generator to its end, in slices."""
         await self.for_each(steps, lambda _: None)
 
-    async def run_in_thread(self, call: Callable[[*Arguments], Returned], *arguments: *Arguments) -> Returned:
+    async def run_in_thread[*Arguments, Returned](
+        self, call: Callable[[*Arguments], Returned], *arguments: *Arguments
+    ) -> Returned:
         """Run a slow function in a worker thread. It must not access the node."""
         async with self._threads:
             return await self._run_in_thread(call, *arguments)
 
-    async def compute(
+    async def compute[*Arguments, Returned](
         self,
         input_bytes: int,
         call: Callable[[*Arguments], Returned],

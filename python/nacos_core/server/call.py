@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
@@ -28,9 +28,6 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
     from nacos_core.server.context import Context
 
-T = TypeVar("T")
-Q = TypeVar("Q")
-Arguments = TypeVarTuple("Arguments")
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
 MISSING_HEADER: Final = "X-Missing-Members"
@@ -62,15 +59,15 @@ class Call(msgspec.Struct, eq=False):
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
 
-    async def ask_all(self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+    async def ask_all[T, Q](self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
         """Ask all members. The response names the silent ones in a header."""
         return self._note_silent(await self.context.cluster_query.ask_all(topic, question))
 
-    async def ask_others(self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+    async def ask_others[T, Q](self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
         """Ask all members except this one. The response names the silent ones in a header."""
         return self._note_silent(await self.context.cluster_query.ask_others(topic, question))
 
-    def _note_silent(self, answers: "Answers[T]") -> "Answers[T]":
+    def _note_silent[T](self, answers: "Answers[T]") -> "Answers[T]":
         self.missing_members = tuple(sorted({*self.missing_members, *answers.silent}))
         return answers
 
@@ -106,7 +103,7 @@ class Call(msgspec.Struct, eq=False):
             reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
         self._send(reply)
 
-    def when_done(
+    def when_done[T](
         self, show: Callable[[T], object], explain: Callable[[NacosCoreError], Exception] | None = None
     ) -> Callable[[T | NacosCoreError], None]:
         """Return a callback that answers with ``show(result)``, or with the error that it gets instead of a result.
@@ -161,7 +158,9 @@ class Call(msgspec.Struct, eq=False):
             self.fail(RequestError(503, SERVER_ERROR, BUSY))
         return DEFERRED
 
-    async def compute(self, input_bytes: int, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    async def compute[*Arguments, T](
+        self, input_bytes: int, call: Callable[[*Arguments], T], *arguments: *Arguments
+    ) -> T:
         """Run a pure function like ``Background.compute``, unless the client has left. That ends the request."""
         return await self.context.background.compute(input_bytes, call, *arguments, check_wanted=self._check_awaited)
 

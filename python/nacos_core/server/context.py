@@ -1,7 +1,7 @@
 """The parts of a node that the request handlers of all features share."""
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 import msgspec
 
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 
-T = TypeVar("T")
 Request: TypeAlias = HttpRequest | GrpcRequest
 
 
@@ -133,7 +132,7 @@ class Context(msgspec.Struct, kw_only=True):
         moment = f"{self.wall_clock()}-{self.hub.configs.last_event_id}"
         return f"action-{self.cluster.node_id}-{moment}-{self.actions_count}"
 
-    def own(self, kind: type[T]) -> T:
+    def own[T](self, kind: type[T]) -> T:
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
         return self.objects[kind]  # type: ignore[return-value]
 

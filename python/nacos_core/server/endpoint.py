@@ -183,7 +183,7 @@ class Endpoint:
 
 
 @overload
-def endpoint(
+def endpoint[T](
     *routes: tuple[Route, ...],
     access: Access,
     response: type[T],

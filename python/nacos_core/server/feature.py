@@ -1,7 +1,7 @@
 """Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (contributing.md)."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from nacos_core.system.stalls import Stalls
     from nacos_core.system.storage import Storage
     from nacos_core.system.supervision import Starter, Supervisor
-
-T = TypeVar("T")
 
 
 class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
@@ -100,7 +98,7 @@ class Basis(msgspec.Struct, kw_only=True):
     objects: dict[type, object]
     """See ``Context.objects``."""
 
-    def keep(self, own: T) -> T:
+    def keep[T](self, own: T) -> T:
         """Keep an object for the handlers of a feature (``Context.own``), and return it."""
         self.objects[type(own)] = own
         return own
@@ -121,7 +119,7 @@ class Host(Basis, kw_only=True):
     handlers: dict[type, Callable[[Any], None]]
     """Handlers of the events of the core, by type."""
 
-    def handle(self, event_type: type[T], handler: Callable[[T], None]) -> None:
+    def handle[T](self, event_type: type[T], handler: Callable[[T], None]) -> None:
         """Pass the core's events of this type to a handler, after any that they already have."""
         before = self.handlers.get(event_type)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
@@ -23,8 +23,6 @@ SMALL_BYTES_MAX: Final = 64 * 1024
 
 ASKING_COUNT: Final = trio.lowlevel.RunVar("asking_count", 0)
 """The blocks of ``asking`` that this event loop is in."""
-
-Answer = TypeVar("Answer", bound=msgspec.Struct)
 
 
 @contextmanager
@@ -51,7 +49,7 @@ class KeyReader:
         program = HelperProgram("nacos_core.formats.keys.key_process", "the reading of keys")
         self._small, self._large = (_Lane(KeptProcess(program, open_process, KEYS_CPU_SECONDS)) for _ in range(2))
 
-    async def ask(self, question: Question, type: type[Answer]) -> Answer:
+    async def ask[Answer: msgspec.Struct](self, question: Question, type: type[Answer]) -> Answer:
         """Return the answer to a question.
 
         Raises:

@@ -1,14 +1,11 @@
 """Declarations of parameters that are numbers, such as those of pages."""
 
-from typing import Final, TypeVar
+from typing import Final
 
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, composed, converted
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-
-T = TypeVar("T", int, "int | None")
-
 
 INTEGER_MAX: Final = 2**31 - 1
 LONG_MAX: Final = 2**63 - 1
@@ -24,7 +21,9 @@ def read_integer(name: str, text: str, maximum: int = LONG_MAX) -> int:
     return value
 
 
-def integer(name: str, meaning: str, *, default: T = 0, maximum: int = LONG_MAX, required: tuple[int, ...] = ()) -> T:
+def integer[T: (int, "int | None")](
+    name: str, meaning: str, *, default: T = 0, maximum: int = LONG_MAX, required: tuple[int, ...] = ()
+) -> T:
     """Declare a number from 0 to ``maximum``."""
     input = Input(name, meaning, "integer", required=required)
     return converted(input, lambda name, text: read_integer(name, text, maximum), default)

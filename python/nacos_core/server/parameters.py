@@ -14,7 +14,7 @@ order, so the first one that is wrong decides the response.
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, lru_cache
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, cast
 
 import msgspec
 
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from nacos_core._core import HttpRequest
     from nacos_core.server.call import Call
 
-T = TypeVar("T")
 Texts: TypeAlias = Mapping[Any, str]
 """The texts of a request by the keys of the inputs."""
 Read: TypeAlias = "Callable[[Call, Texts], object]"
@@ -249,7 +248,7 @@ plan: Final = cache(Plan)
 # --- kinds of parameters
 
 
-def converted(input: Input, convert: Callable[[str, str], T], default: T, *, missing: str = "") -> T:
+def converted[T](input: Input, convert: Callable[[str, str], T], default: T, *, missing: str = "") -> T:
     """Declare a parameter whose text is converted; an empty text is like none.
 
     Args:
@@ -273,7 +272,7 @@ def converted(input: Input, convert: Callable[[str, str], T], default: T, *, mis
     return cast("T", Declaration(bind, input, default=default))
 
 
-def composed(
+def composed[T](
     convert: "Callable[..., T]",
     *inputs: Input,
     default: T | msgspec.UnsetType = msgspec.UNSET,

@@ -2,14 +2,12 @@
 
 from collections.abc import Sequence
 from http import HTTPStatus
-from typing import Final, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import Final, NamedTuple, TypeAlias
 
 import msgspec
 
 from nacos_core.errors import QuotaLevel
 from nacos_core.system import clock
-
-T = TypeVar("T")
 
 Headers: TypeAlias = tuple[tuple[str, str], ...]
 Code: TypeAlias = tuple[int, str]
@@ -93,7 +91,7 @@ class Result(msgspec.Struct):
     data: object
 
 
-class RestResult(msgspec.Struct, Generic[T]):
+class RestResult[T](msgspec.Struct):
     """Response of the v1 APIs for consoles and operators. Writers of v2 and v3 take only its data."""
 
     code: int
@@ -110,7 +108,7 @@ class Page(msgspec.Struct, rename="camel"):
     page_items: object
 
 
-def rest_result(data: T, message: str | None = None) -> RestResult[T]:
+def rest_result[T](data: T, message: str | None = None) -> RestResult[T]:
     """Return the successful result."""
     return RestResult(200, message, data)
 

@@ -24,7 +24,7 @@ ANSWER_STALL_SECONDS: Final = 30.0
 """A connection is closed if its client reads nothing of a response for this time."""
 
 
-Parts: TypeAlias = AsyncGenerator[bytes, None]
+Parts: TypeAlias = AsyncGenerator[bytes]
 
 _logger = logging.getLogger(__name__)
 

@@ -2,12 +2,10 @@
 
 from collections.abc import Callable
 from dataclasses import field, fields
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
-
-T = TypeVar("T")
 
 
 class Option(msgspec.Struct, frozen=True):
@@ -46,7 +44,7 @@ class Group(msgspec.Struct, frozen=True):
     page: str = ""
     """Page of the manual that explains its options."""
 
-    def option(
+    def option[T](
         self,
         default: T,
         parse: Callable[[object], Any],

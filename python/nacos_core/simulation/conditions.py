@@ -1,7 +1,7 @@
 """Conditions that a cluster must meet after its faults have ended, whether it has replicas or complete nodes."""
 
 from collections.abc import Callable
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from nacos_core.simulation.interfaces import Cluster
 from nacos_core.simulation.invariants import Violation
@@ -10,8 +10,6 @@ LEADER_SECONDS: Final = 5.0
 SERVE_SECONDS: Final = 8.0
 EQUAL_SECONDS: Final = 5.0
 STEP_SECONDS: Final = 0.05
-
-AnyCluster = TypeVar("AnyCluster", bound=Cluster)
 
 
 class Condition(NamedTuple):
@@ -22,7 +20,7 @@ class Condition(NamedTuple):
     is_met: Callable[[], bool]
 
 
-class Conditions(Generic[AnyCluster]):
+class Conditions[AnyCluster: Cluster]:
     """The conditions and their errors. A subclass waits for them with its own clock."""
 
     def __init__(self, cluster: AnyCluster, repair_seconds: float) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -14,7 +14,6 @@ Deliver = Callable[[str, str, bytes], None]
 
 decode: Final = msgspec.msgpack.Decoder(ReplicaMessage).decode
 _encode: Final = msgspec.msgpack.Encoder().encode
-Message = TypeVar("Message")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +37,7 @@ def is_single(message: object) -> bool:
     return isinstance(message, Forward | ForwardRefused)
 
 
-class Links(Generic[Message]):
+class Links[Message]:
     """One link per direction between all nodes.
 
     Args:

@@ -1,7 +1,7 @@
 """Queries about running processes, leader and members, for all clusters of Raft replicas."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.simulation import interfaces
@@ -10,19 +10,16 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica
     from nacos_core.simulation.invariants import Invariants
 
-P = TypeVar("P", bound=interfaces.Process)
-P_co = TypeVar("P_co", covariant=True)
 
-
-class Host(Protocol[P_co]):
+class Host[P](Protocol):
     """A host of a process."""
 
     @property
-    def process(self) -> P_co | None:
+    def process(self) -> P | None:
         """Return the running process; None if there is none."""
 
 
-class Members(Generic[P]):
+class Members[P: interfaces.Process]:
     """A cluster as seen from outside."""
 
     hosts: Mapping[str, Host[P]]

@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from nacos_core.simulation import cuts
 from nacos_core.simulation.cuts import Link
@@ -14,10 +14,7 @@ class _Named(Protocol):
     def node_id(self) -> str: ...
 
 
-Host = TypeVar("Host", bound=_Named)
-
-
-class Schedule(ABC, Generic[Host]):
+class Schedule[Host: _Named](ABC):
     """Chooses faults by their weights, at random times until ``_is_over``. Each fault ends by itself."""
 
     def __init__(self, timeline: Timeline, pause_seconds: float, lasting_seconds: float) -> None:

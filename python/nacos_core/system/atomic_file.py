@@ -6,11 +6,9 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, TypeVar
+from typing import IO
 
 from nacos_core.system.platforms import PLATFORM
-
-Result = TypeVar("Result")
 
 
 @contextmanager
@@ -38,7 +36,7 @@ def replace_atomically(path: Path, *, may_wait: bool = True) -> Iterator[IO[byte
     sync_folder(path.parent)
 
 
-def retry_while_in_use(action: Callable[[], Result], may_wait: bool = True) -> Result:
+def retry_while_in_use[Result](action: Callable[[], Result], may_wait: bool = True) -> Result:
     """Read, replace or delete a file. Windows denies that while another process, such as a virus scanner, uses it.
 
     A missing permission gives the same error. A caller that expects one passes ``may_wait=False``, and gets one try.

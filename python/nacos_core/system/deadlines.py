@@ -3,15 +3,13 @@
 import heapq
 from collections.abc import Hashable, Iterator
 from math import inf
-from typing import Final, Generic, TypeVar
-
-Item = TypeVar("Item", bound=Hashable)
+from typing import Final
 
 ENDED_COUNT_MIN: Final = 1000
 """Entries of ended items are removed when they outnumber the waiting items by this count."""
 
 
-class Deadlines(Generic[Item]):
+class Deadlines[Item: Hashable]:
     """A heap whose size follows the number of waiting items. Each item has one deadline."""
 
     def __init__(self) -> None:

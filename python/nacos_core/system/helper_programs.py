@@ -170,5 +170,5 @@ def _read_source(module: str) -> str | None:
     """Return the source of a module, or None if it has none, as in a frozen application."""
     try:
         return _find_path(module).read_text(encoding="utf-8")
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None

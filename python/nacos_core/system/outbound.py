@@ -72,7 +72,7 @@ async def resolve(allowed: Allowed, host: str) -> list[Address]:
     try:
         with trio.fail_after(_CONNECT_SECONDS):
             found = await trio.socket.getaddrinfo(host, None, type=trio.socket.SOCK_STREAM)
-    except (OSError, UnicodeError, trio.TooSlowError):
+    except OSError, UnicodeError, trio.TooSlowError:
         raise NotReached("unknown-host", host=host) from None
     checked = {str(address[0]): networks.find(str(address[0])) for *_, address in found}
     if addresses := [each for each in checked.values() if not isinstance(each, NotAllowed)]:
@@ -146,7 +146,7 @@ class Caller:
             built = httpx2.Request(method, checked, headers=headers, content=body, extensions=extensions)
             try:
                 return await _read(await self._transport.handle_async_request(built))
-            except (httpx2.ConnectError, httpx2.ConnectTimeout):
+            except httpx2.ConnectError, httpx2.ConnectTimeout:
                 if not addresses:
                     raise
 

@@ -108,7 +108,7 @@ def output_of(stream: TextIO) -> Output:
 def _has_reader(stream: TextIO) -> bool:
     try:
         return not stat.S_ISREG(os.fstat(stream.fileno()).st_mode)
-    except (OSError, AttributeError):  # it is in memory, or None because the program was started without it
+    except OSError, AttributeError:  # it is in memory, or None because the program was started without it
         return False
 
 

@@ -1,15 +1,11 @@
 """Services of the operating system that simulations replace: worker threads, processes, connections, random bytes."""
 
 from collections.abc import Awaitable, Callable
-from typing import Protocol, TypeVar, TypeVarTuple
+from typing import Protocol
 
 import trio
 
 from nacos_core.system.networks import Address
-
-Arguments = TypeVarTuple("Arguments")
-Result = TypeVar("Result")
-
 
 RandomBytes = Callable[[int], bytes]
 """Returns the given number of unpredictable bytes."""
@@ -22,7 +18,7 @@ OpenProcess = Callable[..., Awaitable[trio.Process]]
 class ThreadRunner(Protocol):
     """Runs slow functions in another thread."""
 
-    async def __call__(
+    async def __call__[*Arguments, Result](
         self,
         call: Callable[[*Arguments], Result],
         /,
@@ -42,7 +38,7 @@ class SerialRunner:
         self._run_in_thread = run_in_thread
         self._turn = trio.Lock()
 
-    async def __call__(
+    async def __call__[*Arguments, Result](
         self,
         call: Callable[[*Arguments], Result],
         /,

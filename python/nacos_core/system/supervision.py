@@ -8,7 +8,7 @@ import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import partial
-from typing import Any, Final, Protocol, TypeVarTuple
+from typing import Any, Final, Protocol
 
 import trio
 
@@ -28,13 +28,13 @@ _logger = logging.getLogger(__name__)
 
 _FATAL: Final = (LogFailed, LogCorrupt, ApplyFailed)
 
-Arguments = TypeVarTuple("Arguments")
-
 
 class Starter(Protocol):
     """Starts tasks in the background, like ``trio.Nursery``."""
 
-    def start_soon(self, work: Callable[[*Arguments], Awaitable[object]], /, *arguments: *Arguments) -> None:
+    def start_soon[*Arguments](
+        self, work: Callable[[*Arguments], Awaitable[object]], /, *arguments: *Arguments
+    ) -> None:
         """Start ``work`` with these arguments."""
 
 
@@ -53,14 +53,14 @@ class Supervisor:
         self._is_strict = is_strict
         self._logged: dict[str, tuple[float, int]] = {}
 
-    def attempt(self, name: str, call: Callable[[*Arguments], object], *arguments: *Arguments) -> None:
+    def attempt[*Arguments](self, name: str, call: Callable[[*Arguments], object], *arguments: *Arguments) -> None:
         """Call a function that handles one client, peer or datagram."""
         try:
             call(*arguments)
         except Exception as error:
             self._note(name, error)
 
-    def guard(self, name: str, call: Callable[[*Arguments], object]) -> Callable[[*Arguments], None]:
+    def guard[*Arguments](self, name: str, call: Callable[[*Arguments], object]) -> Callable[[*Arguments], None]:
         """Return a function that attempts ``call``."""
 
         def attempt(*arguments: *Arguments) -> None:
@@ -71,11 +71,13 @@ class Supervisor:
 
         return attempt
 
-    async def run(self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments) -> None:
+    async def run[*Arguments](
+        self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
+    ) -> None:
         """Run a task once."""
         await self._has_ended(name, work, *arguments)
 
-    def guard_task(
+    def guard_task[*Arguments](
         self, name: str, work: Callable[[*Arguments], Awaitable[object]]
     ) -> Callable[[*Arguments], Coroutine[Any, Any, None]]:
         """Return a function that runs ``work`` once."""
@@ -85,7 +87,7 @@ class Supervisor:
 
         return run
 
-    async def keep_running(
+    async def keep_running[*Arguments](
         self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
     ) -> None:
         """Run a task until it returns. After an error, restart it after a delay that grows with consecutive errors."""
@@ -103,7 +105,7 @@ class Supervisor:
         """Return a starter of tasks in ``nursery`` whose errors do not end it. ``restarts``: see ``keep_running``."""
         return _Tasks(nursery, name, self.keep_running if restarts else self.run)
 
-    async def _has_ended(
+    async def _has_ended[*Arguments](
         self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
     ) -> bool:
         try:
@@ -143,7 +145,9 @@ class _Tasks:
         self._name = name
         self._run = run
 
-    def start_soon(self, work: Callable[[*Arguments], Awaitable[object]], /, *arguments: *Arguments) -> None:
+    def start_soon[*Arguments](
+        self, work: Callable[[*Arguments], Awaitable[object]], /, *arguments: *Arguments
+    ) -> None:
         self._nursery.start_soon(partial(self._run, self._name, work, *arguments))
 
 

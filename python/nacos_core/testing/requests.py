@@ -166,7 +166,7 @@ def read_grpc(sent: "GrpcRequest", arrival: Arrival) -> Request:
     """Return a gRPC request in the form for tests."""
     try:
         body = msgspec.json.decode(sent.body, type=dict[str, Any])
-    except (msgspec.MsgspecError, ValueError, RecursionError):
+    except msgspec.MsgspecError, ValueError, RecursionError:
         body = {}  # the server refuses the request
     kind = _grpc_kind(sent.type, body)
     keys = [_key(kind, body)]
@@ -256,7 +256,7 @@ def _http_instances(given: Mapping[str, str]) -> tuple[Instance, ...]:
     if beat := given.get("beat"):
         try:
             return _instances([msgspec.json.decode(beat, type=dict[str, Any])])
-        except (msgspec.MsgspecError, ValueError, RecursionError):
+        except msgspec.MsgspecError, ValueError, RecursionError:
             return ()
     fields: dict[str, Any] = {name: value for name, value in given.items() if value}
     try:

@@ -157,7 +157,7 @@ def test_invalid_message_bytes_are_refused(noise: bytes, message: messages.Messa
     for data in (noise, bytes(encoded), bytes(encoded[: at % len(encoded)])):
         try:
             decoded = DECODER.decode(data)
-        except (msgspec.DecodeError, UnicodeDecodeError):  # consensus/peers/frames.py handles these errors
+        except msgspec.DecodeError, UnicodeDecodeError:  # consensus/peers/frames.py handles these errors
             continue
         assert DECODER.decode(msgspec.msgpack.encode(decoded)) == decoded
 
@@ -200,7 +200,7 @@ def test_machine_stays_consistent_after_random_messages(
         server.now += 0.01
         try:
             server.receives(sender, message)
-        except (ValueError, LogError):
+        except ValueError, LogError:
             after = (log.last_index, log.last_term, state.commit_index, state.configurations)
             assert after == before[:4]
         assert log.term >= before[4], "a term never decreases"

@@ -139,7 +139,7 @@ def test_only_names_of_allowed_characters_are_accepted(name: str) -> None:
     may = 0 < len(name) <= 256 and all((each.isalnum() and ord(each) < 2**16) or each in "-_:." for each in name)
     try:
         SERVICE.build_remove("", "G", name)
-    except (ParameterRefused, ConfigRefused):
+    except ParameterRefused, ConfigRefused:
         assert not may
     else:
         assert may

@@ -128,10 +128,7 @@ NO_SCHEMAS = [
     ('{"pattern": "("}', 'at /pattern: "(" is not a "regex"'),
     ('{"pattern": "(?=a)b"}', "patterns must be small, without look-around and backreferences"),
     ('{"pattern": "((a{1,100}){1,100}){1,100}"}', "patterns must be small"),
-    (
-        '{"not":' * 3000 + "{}" + "}" * 3000,
-        "it is not JSON: maximum recursion depth" if sys.version_info < (3, 12) else "ecursion",
-    ),  # later versions may parse it, and then the validator refuses it
+    ('{"not":' * 3000 + "{}" + "}" * 3000, "ecursion"),  # of the parser or of the validator
 ]
 
 

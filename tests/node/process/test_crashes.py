@@ -73,7 +73,7 @@ class Writer:
         try:
             while self.refused is None:
                 self._write(connection)
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             pass
         finally:
             connection.close()

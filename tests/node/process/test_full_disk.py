@@ -37,7 +37,7 @@ def test_failed_write_stops_the_node_without_acknowledgement(start_node: StartNo
     for number in range(20):
         try:
             answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=form | {"dataId": f"after-{number}"})
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             break  # the node has stopped
         if answer.status != 200:
             break

@@ -33,7 +33,7 @@ def exchange(port: int, sent: bytes) -> bytes:
             raw.sendall(sent)
             while part := raw.recv(65536):
                 received += part
-        except (ConnectionResetError, BrokenPipeError):
+        except ConnectionResetError, BrokenPipeError:
             pass
         return bytes(received)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import pytest
 import trio
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
     from nacos_core.node import Node
 
-T = TypeVar("T")
 
 WAYS = {
     "request": "age secrets steps review traces faults protections validation orphans memory age-again version "
@@ -93,7 +92,7 @@ async def open_with_user(*more: Feature, **settings: Any) -> AsyncIterator[tuple
         yield node, User(node.http_port, accounts.token)
 
 
-async def in_thread(call: Callable[..., T], *arguments: object, **fields: object) -> T:
+async def in_thread[T](call: Callable[..., T], *arguments: object, **fields: object) -> T:
     return await trio.to_thread.run_sync(partial(call, *arguments, **fields))
 
 

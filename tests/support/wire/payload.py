@@ -6,7 +6,7 @@ string clientIp = 8 }    Any { string type_url = 1; bytes value = 2 }; the value
 
 from __future__ import annotations
 
-from collections.abc import Mapping  # noqa: TC003  a dataclass field's type should be found at run time
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial
 from math import ceil
-from typing import Final, Literal, TypeAlias, TypeVar
+from typing import Final, Literal, TypeAlias
 
 import msgspec
 
@@ -22,7 +22,6 @@ from nacos_core.results.access import Overlap
 from nacos_core.results.accounts import CreatedToken, ListedToken, Permission, Right, Role, User
 from nacos_core.system.clock import system_wall_clock
 
-Item = TypeVar("Item")
 Action: TypeAlias = Literal["r", "w", "rw", "v", "u", "o"]
 
 _PATH: Final = "/nacos/v3/auth"
@@ -37,12 +36,12 @@ class _Named(msgspec.Struct):
     role: str = ""
 
 
-def _iterate(remote: Remote, kind: str, type: type[Item], **filters: str | None) -> Items[Item]:
+def _iterate[Item](remote: Remote, kind: str, type: type[Item], **filters: str | None) -> Items[Item]:
     path, size = f"{_PATH}/{kind}/list", limits.ACCOUNTS_PAGE_SIZE_MAX
     return remote.pages(path, partial(decode, type=type), size, search="accurate", **filters)
 
 
-async def _load(remote: Remote, kind: str, type: type[Item], **filters: str) -> list[Item]:
+async def _load[Item](remote: Remote, kind: str, type: type[Item], **filters: str) -> list[Item]:
     for name, text in filters.items():
         if not text.strip():  # servers take that for "all"
             raise NotFound(f"there is no {name.removesuffix('name')} with an empty name")

@@ -108,7 +108,7 @@ def _unpack(content: bytes) -> "Archive":
 
     try:
         return archive.unpack(content)
-    except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # the server says what is wrong
+    except archive.ArchiveRefused, metadata_yaml.MetadataIllegal:  # the server says what is wrong
         return archive.Archive()
 
 

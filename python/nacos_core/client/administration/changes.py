@@ -114,7 +114,7 @@ class Changes:
         with anyio.fail_after(timeout_seconds):
             try:
                 status = await self.status(change)
-            except (NotFound, Unreachable):
+            except NotFound, Unreachable:
                 if not isinstance(change, Change):
                     raise
                 status = await rollouts.refresh(partial(self.status, id))  # it exists, so it has not failed

@@ -281,7 +281,7 @@ def _spell(key: str, value: object, spelling: Spelling) -> tuple[str, Spelling]:
         return value, spelling
     try:
         return json.dumps(value, ensure_ascii=False, allow_nan=False), "json"
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         kinds = "a text, a finite number, a boolean, or a list of such values"
         given = value if isinstance(value, float) else f"a {type(value).__name__}"
         raise SettingsError(f"the value of {key} must be {kinds}, got {given}") from None

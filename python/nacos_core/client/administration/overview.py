@@ -70,7 +70,7 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
 async def _add_logins(remote: Remote, namespace: str, overview: Overview) -> None:
     try:
         found = await remote.get("/nacos/v3/auth/logins", LoginReport, scope="ended", namespaceId=namespace)
-    except (AccessDenied, NotSupported):  # the troubles still show that an application is refused
+    except AccessDenied, NotSupported:  # the troubles still show that an application is refused
         return
     overview.ended_logins = [each for each in found.clients if each.is_active]
     overview.unknown += [f"logins: {each}" for each in found.unknown]

@@ -113,7 +113,7 @@ class Places:
             return []
         try:
             found = await self._list_deliveries("*", "")
-        except (AccessDenied, NotSupported):
+        except AccessDenied, NotSupported:
             return []
         missing = [each for each in found.items if not (each.exists or each.gray_count)]
         missing.sort(key=lambda each: each.namespace_id != self._remote.namespace)

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 from copy import copy
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 from urllib.parse import urlencode
 
 from nacos_core.client.administration.notes import respell, warn
@@ -27,7 +27,6 @@ from nacos_core.results.receipts import Receipt
 if TYPE_CHECKING:
     from nacos_core.client.http.configs import ConfigRoutes
 
-Answer = TypeVar("Answer")
 
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
@@ -120,7 +119,7 @@ class Remote:
         """Note what the server has said about a write."""
         self.receipts.append(decode(data, Receipt))
 
-    def conclude(self, details: Answer | None, id: str = "") -> Change[Answer]:
+    def conclude[Answer](self, details: Answer | None, id: str = "") -> Change[Answer]:
         """Return the result of a direct write, and report its warnings. ``id`` is the one in its answer, if any."""
         if not self.receipts:
             return Change(id, "done", details)
@@ -143,15 +142,17 @@ class Remote:
         """Send a request with the fields that are not None, and return the data of the response."""
         return await self.explain(self.admin.request(method, path, encode(**fields)))
 
-    async def get(self, path: str, type: type[Answer], /, **fields: object) -> Answer:
+    async def get[Answer](self, path: str, type: type[Answer], /, **fields: object) -> Answer:
         """Read an answer of this type."""
         return decode(await self.send("GET", path, **fields), type)
 
-    async def post(self, path: str, type: type[Answer], /, **fields: object) -> Answer:
+    async def post[Answer](self, path: str, type: type[Answer], /, **fields: object) -> Answer:
         """Post a form, and return an answer of this type."""
         return decode(await self.send("POST", path, **fields), type)
 
-    def pages(self, path: str, read_item: Callable[[Any], Answer], size: int, /, **fields: object) -> Items[Answer]:
+    def pages[Answer](
+        self, path: str, read_item: Callable[[Any], Answer], size: int, /, **fields: object
+    ) -> Items[Answer]:
         """Iterate over a list in the pages of Nacos."""
 
         async def read(position: str) -> Page[Answer]:
@@ -160,7 +161,7 @@ class Remote:
 
         return Items(read)
 
-    async def explain(self, request: Awaitable[Answer]) -> Answer:
+    async def explain[Answer](self, request: Awaitable[Answer]) -> Answer:
         """Return the result of a request. Raise ``NotSupported`` if the server lacks its route."""
         try:
             return await request
@@ -199,7 +200,7 @@ class Remote:
         return {"namespaceId": self.namespace, "groupName": group, "dataId": data_id}
 
 
-def to_page(found: dict[str, Any], position: str, read_item: Callable[[Any], Answer]) -> Page[Answer]:
+def to_page[Answer](found: dict[str, Any], position: str, read_item: Callable[[Any], Answer]) -> Page[Answer]:
     """Read a page in the form of Nacos, whose position is its number."""
     items, number = found.get("pageItems") or [], int(position or 1)
     has_more = items and number < int(found.get("pagesAvailable") or 0)
@@ -230,7 +231,7 @@ def to_ms(time: datetime) -> int:
     return max(1, round(time.timestamp() * 1000))
 
 
-async def ask(confirm: Confirm[Answer], plan: Answer) -> bool:
+async def ask[Answer](confirm: Confirm[Answer], plan: Answer) -> bool:
     """Return whether the program accepts a plan. Its function may wait for a person, so it runs in another thread."""
     answer = await run_callback(confirm, plan)
     return await answer if isinstance(answer, Awaitable) else answer

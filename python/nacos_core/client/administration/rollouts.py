@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final, TypeAlias
 
 import anyio
 import msgspec
@@ -17,7 +17,6 @@ from nacos_core.results.changes import ChangeRow
 from nacos_core.results.reviews import ReviewRequest
 from nacos_core.results.rollouts import RolloutStatus
 
-Answer = TypeVar("Answer")
 Status: TypeAlias = ReviewRequest | RolloutStatus | ChangeRow
 
 OUTAGE_SECONDS: Final = 120
@@ -82,14 +81,14 @@ async def list_requests(remote: Remote, state: str, namespace: str) -> list[Revi
     return decode(page["pageItems"], list[ReviewRequest])
 
 
-async def refresh(read: Callable[[], Awaitable[Answer]]) -> Answer:
+async def refresh[Answer](read: Callable[[], Awaitable[Answer]]) -> Answer:
     """Wait a moment, and return the result of ``read``. Try again during an outage."""
     began_at = anyio.current_time()
     while True:
         await anyio.sleep(_REFRESH_SECONDS)
         try:
             return await read()
-        except (Unreachable, NotFound):  # a member that starts may not have applied the change yet
+        except Unreachable, NotFound:  # a member that starts may not have applied the change yet
             if anyio.current_time() - began_at > OUTAGE_SECONDS:
                 raise
 

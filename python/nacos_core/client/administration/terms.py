@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import datetime
 from functools import wraps
-from typing import Any, Final, Generic, Literal, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar
+from typing import Any, Final, Literal, Protocol, TypeAlias, TypedDict, TypeVar
 
 import msgspec
 
@@ -14,9 +14,7 @@ from nacos_core.common.meetings import Meeting
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
-Details = TypeVar("Details", covariant=True)
 Shown = TypeVar("Shown")
-Parameters = ParamSpec("Parameters")
 
 Progress: TypeAlias = Callable[[int, int | None], object]
 """Gets how much is done, and the total; None if that is unknown."""
@@ -143,7 +141,7 @@ class ScopeAndTerms(Scope, Terms):
     """The named arguments of ``config.apply``."""
 
 
-class Change(msgspec.Struct, Generic[Details], frozen=True):
+class Change[Details](msgspec.Struct, frozen=True):
     """The result of a write."""
 
     id: str
@@ -169,7 +167,7 @@ class Change(msgspec.Struct, Generic[Details], frozen=True):
         return self.id
 
 
-def submittable(
+def submittable[**Parameters, Details](
     write: Callable[Parameters, Coroutine[Any, Any, Change[Details]]],
 ) -> Callable[Parameters, Coroutine[Any, Any, Change[Details]]]:
     """Complete the result of a write: with its warnings, and with the states that servers report as errors."""
@@ -183,7 +181,7 @@ def submittable(
     return call
 
 
-async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
+async def _read_state[Details](write: Awaitable[Change[Details]]) -> Change[Details]:
     try:
         return await write
     except NoSuchRoute as error:

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Mapping, Sequence
 from contextlib import suppress
-from typing import TypeVar, Unpack
+from typing import Unpack
 
 from nacos_core.client import values
 from nacos_core.client.administration import effects, rollouts
@@ -17,8 +17,6 @@ from nacos_core.common.meetings import list_warnings
 from nacos_core.common.optional_core import require_core
 from nacos_core.errors import SettingsError
 from nacos_core.results.values import ChangedValue, Extraction, NamedValue, ValueDetails
-
-Answer = TypeVar("Answer")
 
 
 class Values:
@@ -144,7 +142,7 @@ class Values:
             return Change("", "checked" if is_checked else "unchanged", done, meetings=tuple(done.meetings))
         return remote.conclude(done, done.change_id or f"apply-{done.apply_id}")
 
-    async def _explain(self, request: Awaitable[Answer]) -> Answer:
+    async def _explain[Answer](self, request: Awaitable[Answer]) -> Answer:
         try:
             return await request
         except NoSuchRoute as error:

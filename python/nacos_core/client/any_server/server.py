@@ -5,7 +5,7 @@ Nacos 3.2 has only version 3 of the API, Nacos 1.x and 2.x have version 1, and f
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import aclosing, suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import anyio
 import msgspec
@@ -21,9 +21,6 @@ from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.client.values import has_values
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
-
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 CONCURRENT_COUNT: Final = 8
 """Requests to one server at a time."""
@@ -179,9 +176,7 @@ class AnyServer:
             return [found | {"tenant": each} for each in self.tenants.find(key)]
         return [found]
 
-    async def pages(
-        self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT
-    ) -> AsyncGenerator[list[Any], None]:
+    async def pages(self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT) -> AsyncGenerator[list[Any]]:
         """Yield the items of all pages of a list."""
         async with aclosing(
             read_pages(lambda page: self.admin.request("GET", path, parameters | page), count)
@@ -243,7 +238,7 @@ async def _is_own(admin: AdminApi) -> bool:
     return False
 
 
-async def run_all(
+async def run_all[Item, Result](
     do: Callable[[Item], Awaitable[Result]], items: Iterable[Item], at_once_count: int = CONCURRENT_COUNT
 ) -> list[Result]:
     """Call ``do`` for all items, a few at a time, and return the results in the order of the items."""

@@ -3,6 +3,7 @@
 import dataclasses
 import re
 import sys
+from annotationlib import Format, get_annotations
 from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from types import NoneType, UnionType
@@ -310,7 +311,7 @@ def _read_hints(kind: Any) -> list[tuple[str, Any]]:
     try:
         hints = get_type_hints(kind, include_extras=True)
     except NameError:  # pydantic also resolves local names
-        hints = dict.fromkeys(kind.__annotations__, Any)
+        hints = dict.fromkeys(get_annotations(kind, format=Format.FORWARDREF), Any)
     if dataclasses.is_dataclass(kind):
         variables = [name for name, each in hints.items() if isinstance(each, dataclasses.InitVar)]
         names = [*(each.name for each in dataclasses.fields(kind)), *variables]

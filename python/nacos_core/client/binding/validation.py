@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import PurePath
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -14,13 +14,11 @@ from nacos_core.client.binding.model import show_name
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.errors import SettingsError
 
-Value = TypeVar("Value")
-
 _QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_encoding", "import_error")
 """The errors of pydantic whose texts quote the value."""
 
 
-def make_validator(schema: type[Value]) -> Callable[[object], Value]:
+def make_validator[Value](schema: type[Value]) -> Callable[[object], Value]:
     """Return a function that creates an instance of ``schema``. Texts are converted to numbers and booleans."""
     if (check := getattr(schema, "_check_document", None)) is not None:  # of the source for pydantic-settings
         return check  # type: ignore[no-any-return]
@@ -55,7 +53,7 @@ def remove_options(document: object) -> set[str]:
     return removed
 
 
-def _validate_with_msgspec(schema: type[Value], document: object) -> Value:
+def _validate_with_msgspec[Value](schema: type[Value], document: object) -> Value:
     try:
         return msgspec.convert(document, schema, strict=False, dec_hook=_convert_other)
     except msgspec.ValidationError as error:
@@ -72,11 +70,11 @@ def _convert_other(kind: type, value: object) -> object:
     raise TypeError(f"Cannot create a {getattr(kind, '__name__', kind)}")
 
 
-def _validate_with_pydantic(schema: type[Value], document: object) -> Value:
+def _validate_with_pydantic[Value](schema: type[Value], document: object) -> Value:
     return explain_pydantic(lambda: sys.modules["pydantic"].TypeAdapter(schema).validate_python(document))  # type: ignore[no-any-return]
 
 
-def explain_pydantic(create: Callable[[], Value]) -> Value:
+def explain_pydantic[Value](create: Callable[[], Value]) -> Value:
     """Call a function, and replace an error of pydantic by one without the rejected values."""
     try:
         return create()

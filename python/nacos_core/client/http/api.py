@@ -226,7 +226,7 @@ class AdminApi:
             self.login.forget(server)
         return True
 
-    async def _deliver(self, request: Request, send: _Send[Result]) -> Result:
+    async def _deliver[Result](self, request: Request, send: _Send[Result]) -> Result:
         """Send a request to a member whose data is confirmed. Without one, a read takes any member and warns."""
         if self._http.is_closed:
             raise ClientClosed("this client is closed")
@@ -252,7 +252,7 @@ class AdminApi:
             preparation.is_over = True
         return result
 
-    async def _read_old(self, send: _Send[Result], server: ServerAddress, request: Request) -> Result:
+    async def _read_old[Result](self, send: _Send[Result], server: ServerAddress, request: Request) -> Result:
         try:
             result = await send(server, request)
         except NotFound:  # the object may exist by now
@@ -261,7 +261,7 @@ class AdminApi:
         warn_of_old_data(server, is_logged=self._members.take_warning())
         return result
 
-    async def _search(self, request: Request, send: _Send[Result], *, is_urgent: bool = False) -> Result:
+    async def _search[Result](self, request: Request, send: _Send[Result], *, is_urgent: bool = False) -> Result:
         """Try the servers, and again for a short time while some decline.
 
         Args:
@@ -307,7 +307,7 @@ class AdminApi:
             self._members.note_no_leader()
         return Unconfirmed(f"no leader accepts writes or confirms reads: {unconfirmed[0]}", unconfirmed[0].code)
 
-    async def _try_server(
+    async def _try_server[Result](
         self, server: ServerAddress, request: Request, send: _Send[Result], check_seconds: float
     ) -> Result:
         """Send a request to one server. Raise ``Unreachable`` or ``Declined`` if another server may get it."""

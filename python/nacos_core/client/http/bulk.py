@@ -54,7 +54,7 @@ def _send(connection: http.client.HTTPConnection, target: str, headers: Mapping[
     try:
         connection.request("GET", target, headers=dict(headers))
         return connection.getresponse()
-    except (ConnectionError, ssl.SSLEOFError):
+    except ConnectionError, ssl.SSLEOFError:
         if not is_kept:
             raise
     connection.close()
@@ -64,7 +64,7 @@ def _send(connection: http.client.HTTPConnection, target: str, headers: Mapping[
 def _parse(status: int, body: bytes) -> Any:
     try:
         return parse_response(status, body)
-    except (NotFound, NoSuchPath):
+    except NotFound, NoSuchPath:
         return None
     except ServerRefused as error:
         if status == 503:

@@ -86,7 +86,7 @@ class Pool:
         built.extensions["trace"] = note_step
         try:
             return await self._client.send(built, stream=True)
-        except (httpx2.NetworkError, httpx2.RemoteProtocolError):
+        except httpx2.NetworkError, httpx2.RemoteProtocolError:
             if not is_kept or not only_reads or self._client.is_closed:
                 raise
         return await self._client.send(build(), stream=True)
@@ -118,7 +118,7 @@ async def _report_chunks(body: bytes, progress: Callable[[int, int], object]) ->
 def _translate_errors() -> Iterator[None]:
     try:
         yield
-    except (httpx2.LocalProtocolError, UnicodeError):  # their texts would show a token
+    except httpx2.LocalProtocolError, UnicodeError:  # their texts would show a token
         raise HttpFailure("a header has characters that HTTP does not allow", was_sent=False) from None
     except (httpx2.HTTPError, ssl.SSLError) as error:  # httpx2 does not wrap a refused client certificate
         is_timeout = isinstance(error, httpx2.TimeoutException)

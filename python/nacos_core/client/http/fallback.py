@@ -14,7 +14,7 @@ import msgspec
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY
-from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
+from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, GrpcResponse, Session
 from nacos_core.domain.config.reports import ABILITY
 from nacos_core.errors import CasMismatch, OutcomeUnknown
 
@@ -74,7 +74,9 @@ class Fallback:
                 raise
             self._session.grpc_failure = error
 
-    async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
+    async def request[Response: GrpcResponse](
+        self, type: str, fields: object, response_type: type[Response], **options: Any
+    ) -> Response:
         """Send a request as ``Session.request`` does."""
         session, remote = self._session, self._remote
         if remote and remote.review and type in _ADMIN_METHODS:
@@ -91,7 +93,9 @@ class Fallback:
             reason = "; ".join(error._reasons) if isinstance(error, Unreachable) and error._reasons else error
             raise Unreachable(f"{session.grpc_failure}; over HTTP: {reason}") from None
 
-    async def _send_grpc(self, type: str, fields: object, response_type: type[Response], options: Fields) -> Response:
+    async def _send_grpc[Response: GrpcResponse](
+        self, type: str, fields: object, response_type: type[Response], options: Fields
+    ) -> Response:
         remote = self._remote
         if remote and type in _ADMIN_METHODS:
             options |= {"more_headers": remote.headers}
@@ -100,7 +104,9 @@ class Fallback:
             remote.keep_receipt(response.change)
         return response
 
-    async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
+    async def _send[Response: GrpcResponse](
+        self, send: _Send, fields: object, response_type: type[Response]
+    ) -> Response:
         admin = (self._remote or self._session.remote).admin
         try:
             return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
@@ -126,7 +132,9 @@ class FallbackSession(Session):
         """Return no connection for reports: a command only shows a version, so its failure is no rejection."""
         return None if ability == ABILITY else super().find_connection(ability)
 
-    async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
+    async def request[Response: GrpcResponse](
+        self, type: str, fields: object, response_type: type[Response], **options: Any
+    ) -> Response:
         """Send a request over any port."""
         return await Fallback(self).request(type, fields, response_type, **options)
 

@@ -3,14 +3,12 @@
 import math
 from collections.abc import Awaitable, Callable, Sequence
 from enum import IntEnum
-from typing import Final, TypeVar
+from typing import Final
 
 import anyio
 
 from nacos_core.client.http.requests import HttpFailure
 from nacos_core.client.servers import ServerAddress
-
-Result = TypeVar("Result")
 
 CLIENT_AVOID_SECONDS: Final = 30.0
 """A server that has failed is tried last for this time."""
@@ -73,7 +71,7 @@ class Members:
         return standing is not Standing.SILENT and anyio.current_time() - noted_at < _FRESH_SECONDS
 
 
-async def run_watched(
+async def run_watched[Result](
     work: Callable[[], Awaitable[Result]], check: Callable[[], Awaitable[object]], interval_seconds: float
 ) -> Result:
     """Return the result of a request that may take long. Raise ``HttpFailure`` once a check of its server times out."""

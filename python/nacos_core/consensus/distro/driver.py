@@ -475,7 +475,7 @@ def _is_fixed(address: str) -> bool:
     try:
         host = parse_member(address).host
         return host == "localhost" or bool(ipaddress.ip_address(host))
-    except (ValueError, NacosCoreError):
+    except ValueError, NacosCoreError:
         return False
 
 

@@ -3,17 +3,13 @@
 from collections.abc import Mapping
 from functools import cached_property
 from itertools import chain
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from nacos_core.consensus.membership.observations import Row
 from nacos_core.consensus.membership.topics import AnswerForm, Topic
 
-A = TypeVar("A")
-Q = TypeVar("Q")
-T = TypeVar("T")
 
-
-class Answers(Generic[A]):
+class Answers[A]:
     """The result of a question to several members. The first use decodes it, so a thread can take that work.
 
     Args:
@@ -50,7 +46,7 @@ class Answers(Generic[A]):
         """Return whether a member has not responded."""
         return node_id not in self._rows
 
-    def joined(self: "Answers[list[T]]") -> list[T]:
+    def joined[T](self: "Answers[list[T]]") -> list[T]:
         """Return the items of all answers as one list."""
         return list(chain.from_iterable(self.by_id.values()))
 
@@ -58,5 +54,5 @@ class Answers(Generic[A]):
 class Asker(Protocol):
     """The way to the members for rules that cannot import the server."""
 
-    async def ask_all(self, topic: Topic[Q, A], question: Q) -> Answers[A]:
+    async def ask_all[Q, A](self, topic: Topic[Q, A], question: Q) -> Answers[A]:
         """Ask all members, including this one."""

@@ -6,22 +6,18 @@ so a new topic needs no new cluster version. Declare one with ``json_topic``.
 """
 
 from abc import ABC, abstractmethod
-from typing import Final, Generic, Literal, TypeVar, cast
+from typing import Final, Literal, cast
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Kind, Row
 
-Q = TypeVar("Q")
-A = TypeVar("A")
-R = TypeVar("R", bound=Row)
-
 KEY_TYPE: Final = cast("type[Key]", Key)
 """``Key`` as the type of a question. mypy does not accept the alias of a tuple there."""
 
 
-class QuestionForm(ABC, Generic[Q]):
+class QuestionForm[Q](ABC):
     """The subject of a question: the fixed words of its topic, then the words of the question.
 
     Args:
@@ -53,7 +49,7 @@ class QuestionForm(ABC, Generic[Q]):
     def _from_words(self, words: Row) -> Q: ...
 
 
-class JsonQuestion(QuestionForm[Q]):
+class JsonQuestion[Q](QuestionForm[Q]):
     """The name of the topic, then the question in JSON."""
 
     def __init__(self, name: str, question_type: type[Q]) -> None:
@@ -94,7 +90,7 @@ class OneWord(QuestionForm[str]):
         return words[0]
 
 
-class Words(QuestionForm[R]):
+class Words[R: Row](QuestionForm[R]):
     """A question that is a tuple of texts."""
 
     def __init__(self, kind: Kind, question_type: type[R], words_count: int | None) -> None:
@@ -108,7 +104,7 @@ class Words(QuestionForm[R]):
         return msgspec.convert(words, self._type)
 
 
-class AnswerForm(ABC, Generic[A]):
+class AnswerForm[A](ABC):
     """The rows of an answer."""
 
     @abstractmethod
@@ -120,7 +116,7 @@ class AnswerForm(ABC, Generic[A]):
         """Return the answer in some rows, or None if the member has given none."""
 
 
-class JsonAnswer(AnswerForm[A]):
+class JsonAnswer[A](AnswerForm[A]):
     """One row with one JSON text."""
 
     def __init__(self, answer_type: type[A], order: Literal["deterministic"] | None = None) -> None:
@@ -135,7 +131,7 @@ class JsonAnswer(AnswerForm[A]):
         return msgspec.json.decode(rows[0][0], type=self._type) if rows else None
 
 
-class JsonLines(AnswerForm[list[A]]):
+class JsonLines[A](AnswerForm[list[A]]):
     """A list, with a row of JSON for each item. A member that does not know the topic seems to have no items."""
 
     def __init__(self, item_type: type[A]) -> None:
@@ -150,7 +146,7 @@ class JsonLines(AnswerForm[list[A]]):
         return [msgspec.json.decode(line, type=self._type) for (line,) in rows]
 
 
-class Table(AnswerForm[list[R]]):
+class Table[R: Row](AnswerForm[list[R]]):
     """Rows with named columns. A member that does not know the topic seems to have no rows."""
 
     def __init__(self, row_type: type[R]) -> None:
@@ -178,7 +174,7 @@ class PlainRows(AnswerForm[list[Row]]):
         return rows
 
 
-class Topic(Generic[Q, A]):
+class Topic[Q, A]:
     """Something that members ask each other, with a question of type ``Q`` and an answer of type ``A``.
 
     Args:
@@ -190,11 +186,13 @@ class Topic(Generic[Q, A]):
         self.question, self.answer, self.is_own_early = question, answer, is_own_early
 
 
-def json_topic(name: str, question_type: type[Q], answer_type: type[A], *, is_own_early: bool = False) -> Topic[Q, A]:
+def json_topic[Q, A](
+    name: str, question_type: type[Q], answer_type: type[A], *, is_own_early: bool = False
+) -> Topic[Q, A]:
     """Return a topic whose question and answer are JSON. The name must be unique, and must never change."""
     return Topic(JsonQuestion(name, question_type), JsonAnswer(answer_type), is_own_early=is_own_early)
 
 
-def json_topic_without_question(name: str, answer_type: type[A]) -> Topic[None, A]:
+def json_topic_without_question[A](name: str, answer_type: type[A]) -> Topic[None, A]:
     """Return a topic like ``json_topic`` whose question is always None."""
     return Topic(NoWords("clients", name, "null"), JsonAnswer(answer_type))

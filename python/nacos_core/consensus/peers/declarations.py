@@ -5,14 +5,12 @@ the question, and keeps the connection. Members of 0.1.0 know no envelope, and n
 """
 
 from functools import cache
-from typing import Any, Generic, TypeVar, get_args
+from typing import Any, get_args
 
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import CallRefused
-
-_Answer = TypeVar("_Answer")
 
 
 class PeerTooOld(CallRefused):
@@ -23,7 +21,7 @@ class Notice(msgspec.Struct, frozen=True, array_like=True):
     """Base of messages without a response, which may be lost. Each subclass needs a ``tag`` of its own."""
 
 
-class Question(msgspec.Struct, Generic[_Answer], frozen=True, array_like=True):
+class Question[Answer](msgspec.Struct, frozen=True, array_like=True):
     """Base of requests. The type argument is the type of the answer. Each subclass needs a ``tag`` of its own."""
 
 

@@ -4,7 +4,7 @@ An unknown frame ends the connection, so ``PROTOCOL`` does not grow: new message
 """
 
 from dataclasses import dataclass
-from typing import Any, Final, Generic, TypeAlias, TypeVar, Union, get_args
+from typing import Any, Final, TypeAlias, Union, get_args
 
 import msgspec
 
@@ -15,31 +15,29 @@ from nacos_core.consensus.membership import requests as cluster
 from nacos_core.consensus.peers.declarations import AnswerEnvelope, NoticeEnvelope, QuestionEnvelope
 from nacos_core.consensus.raft.messages import ReplicaMessage
 
-_T = TypeVar("_T")
-
 
 class _Frame(msgspec.Struct, frozen=True, array_like=True, tag_field="frame", gc=False):
     """Base of all frames."""
 
 
-class Notify(_Frame, Generic[_T], frozen=True, tag=0):
+class Notify[T](_Frame, frozen=True, tag=0):
     """A message without a response. It may be lost."""
 
-    message: _T
+    message: T
 
 
-class Request(_Frame, Generic[_T], frozen=True, tag=1):
+class Request[T](_Frame, frozen=True, tag=1):
     """A request. The response is a ``Response`` or an ``Error`` with the same number, over the same connection."""
 
     number: int
-    request: _T
+    request: T
 
 
-class Response(_Frame, Generic[_T], frozen=True, tag=2):
+class Response[T](_Frame, frozen=True, tag=2):
     """The response to a request."""
 
     number: int
-    response: _T
+    response: T
 
 
 class Error(_Frame, frozen=True, tag=3):

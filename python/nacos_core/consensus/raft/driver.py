@@ -500,7 +500,7 @@ class RaftDriver:
             self._replay.check_before()
         try:
             replica.apply_some(since)
-        except (LogError, ApplyFailed):
+        except LogError, ApplyFailed:
             raise
         except Exception as error:
             raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error

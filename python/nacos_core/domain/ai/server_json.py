@@ -199,8 +199,11 @@ def _read(specification: bytes) -> Object:
     detail = server.get("versionDetail", {})
     version = spell_version(detail.get("version") or server.get("version", ""))
     server.pop("id", None)  # that of the other registry
-    server = dict.fromkeys(_REPLACED) | server | {"remoteServerConfig": None, "localServerConfig": None}
-    return server | {
+    return {
+        **dict.fromkeys(_REPLACED),
+        **server,
+        "remoteServerConfig": None,
+        "localServerConfig": None,
         "version": version,
         "versionDetail": {"version": version, "is_latest": detail.get("isLatest", True)},
     }

@@ -245,7 +245,7 @@ def _unpack(data: bytes, bytes_max: int) -> Archive:
             if sum(each.compress_size for each in archive.infolist()) > len(data):  # each would read the same bytes
                 raise ArchiveRefused("its files overlap: pack it again")
             texts = _read(archive, _Budget(bytes_max))
-    except (ArchiveRefused, MetadataIllegal):
+    except ArchiveRefused, MetadataIllegal:
         raise
     except _UNREADABLE as error:
         raise ArchiveRefused(f"it is no zip archive: {error}") from None

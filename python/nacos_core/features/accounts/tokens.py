@@ -133,7 +133,7 @@ def read_claims(token: str) -> Claims | None:
     header, _, payload = token.rpartition(".")[0].partition(".")
     try:
         return msgspec.json.decode(_decode(payload), type=Claims) if header == _HEADER else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

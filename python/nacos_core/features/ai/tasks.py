@@ -184,7 +184,7 @@ class _Connection:
                 raise kind(f"it answers {method} {url.path} with status {answer.status_code}")
             yield answer
 
-    async def read(self, answer: "httpx2.Response") -> AsyncGenerator[bytes, None]:
+    async def read(self, answer: "httpx2.Response") -> AsyncGenerator[bytes]:
         """Yield the body of a response in chunks."""
         async for chunk in answer.aiter_raw():
             self._rest_bytes -= len(chunk)
@@ -192,7 +192,7 @@ class _Connection:
                 raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
             yield chunk
 
-    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[Event, None]:
+    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[Event]:
         """Yield the events of a response.
 
         Events without data are omitted: they only tell clients where to resume after an interruption.

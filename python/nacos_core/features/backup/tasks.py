@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
@@ -32,9 +32,6 @@ BACKUP_CHECK_SECONDS: Final = 10.0
 BACKUP_RETRY_SECONDS: Final = 60.0
 """Delay after a failed backup, or the interval of the backups if that is shorter."""
 
-
-Arguments = TypeVarTuple("Arguments")
-T = TypeVar("T")
 
 _logger = logging.getLogger(__name__)
 
@@ -179,7 +176,7 @@ class Backups:
         _logger.info("backup saved: file=%s bytes=%d seconds=%.1f", path, size_bytes, seconds)
         return True
 
-    async def _run_abandonable(self, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    async def _run_abandonable[*Arguments, T](self, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Run a slow function in a thread. A stopping node does not wait for it, even if a network folder hangs."""
         return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
 

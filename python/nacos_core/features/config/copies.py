@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from enum import Enum
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from nacos_core.features.config.commands import PublishConfig
     from nacos_core.replication.proposals import Result
 
-Item = TypeVar("Item")
 
 CONCURRENT_COUNT = 64
 _OF_ONE_CONFIG = (AlreadyExists, OverQuota, ConfigRefused)
@@ -49,11 +48,11 @@ class Runner(Protocol):
     ) -> "list[Result]":
         """See ``Writes.apply_all``."""
 
-    async def for_each(self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
+    async def for_each[Item](self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
         """Call ``do`` for each item, in slices."""
 
 
-def taken_from(items: list[Item]) -> Iterator[Item]:
+def taken_from[Item](items: list[Item]) -> Iterator[Item]:
     """Yield the items in order and remove them from the list.
 
     Freeing a very long list at once would block other tasks. This way each item is freed as soon as the caller is done.

@@ -68,7 +68,7 @@ def _match(reason: str, at: int, text: str, *, may_be_cut: bool) -> int:
         return len(text)
     if not may_be_cut or not reason.startswith(text[:WORD_CHARACTERS_MIN], at):
         return 0
-    return sum(takewhile(bool, map(str.__eq__, text, reason[at:])))
+    return sum(takewhile(bool, map(str.__eq__, text, reason[at:], strict=False)))
 
 
 def _spell(text: str) -> set[str]:

@@ -145,7 +145,7 @@ class DnsPort:
                         if answer is None:
                             return None
                         await stream.send_all(len(answer).to_bytes(_LENGTH_BYTES) + answer)
-        except (trio.BrokenResourceError, trio.TooSlowError, OSError):
+        except trio.BrokenResourceError, trio.TooSlowError, OSError:
             return None
 
     def _answer(self, query: bytes, client: str, *, over_udp: bool) -> bytes | None:

@@ -322,7 +322,7 @@ class Reviews:
         if request.at_ms and self._state[VersionState].used >= PLANNED_VERSION:
             for each in (stored, edits):  # a projection has the templates of a value in another order
                 each.sort(key=lambda it: (it.key, it.release))
-        return len(edits) != len(stored) or any(map(_differs, stored, edits))
+        return len(edits) != len(stored) or any(map(_differs, stored, edits, strict=True))
 
     def explain_stale(self, request: Request, base: str = "its base") -> str:
         """Return what has changed for a stale request: one of its values, or else ``base``."""

@@ -69,7 +69,7 @@ def read_query(status: int, body: bytes) -> Reading:
         data = answer.data
         samples = [data.result] if isinstance(data, _Scalar) else [each.value for each in data.result]
         values = {float(text) for _, text in samples}
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return Reading("unknown", say("query-answer"))
     if answer.is_partial or not all(each.startswith(_HINT) for each in answer.warnings or ()):
         return Reading("unknown", say("query-partial"))

@@ -77,7 +77,7 @@ def _find_robot(fields: dict[str, Any]) -> str:
 def _read_object(body: bytes) -> dict[str, Any]:
     try:
         return msgspec.json.decode(body, type=dict[str, Any])
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return {}
 
 
@@ -91,6 +91,6 @@ def _read_pause(retry_after: str, now_ms: int) -> float:
     try:
         date = parsedate_tz(retry_after)
         seconds = float(retry_after) if date is None else mktime_tz(date) - now_ms / 1000
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0.0
     return min(seconds, RETRY_AFTER_SECONDS_MAX) if seconds > 0 else 0.0

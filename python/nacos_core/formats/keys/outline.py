@@ -4,7 +4,7 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import ClassVar, Final, Generic, NamedTuple, Self, TypeAlias, TypeVar
+from typing import ClassVar, Final, NamedTuple, Self, TypeAlias
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.formats.keys.names import is_condition, split_item, split_levels
@@ -64,11 +64,8 @@ class Part:
         return bool(split_item(self.name).item)
 
 
-P = TypeVar("P", bound=Part)
-
-
 @dataclass
-class Setting(Generic[P]):
+class Setting[P: Part]:
     """A key with its value. A list is one value, however it is spelled, because applications replace it as a whole."""
 
     name: str
@@ -148,7 +145,7 @@ class ItemEditor(ABC):
         """Return the edits that remove items, with the comments in their lines."""
 
 
-class Outline(ABC, Generic[P]):
+class Outline[P: Part](ABC):
     """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse."""
 
     has_types: ClassVar[bool] = True

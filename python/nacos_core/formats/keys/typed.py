@@ -23,7 +23,7 @@ def to_typed(value: Value) -> object:
     if value.type == "number":
         try:
             return _read_number(value.text)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return value.text
     others: dict[str, object] = {"boolean": value.text.lower() in TRUE_WORDS, "null": None, "list": [], "section": {}}
     return others.get(value.type, value.text)

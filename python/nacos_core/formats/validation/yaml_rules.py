@@ -117,7 +117,7 @@ class _Document:
         if node.kind == "scalar" and type in _SCALAR_TYPES:
             try:
                 return type, _SCALAR_TYPES[type](node)
-            except (ValueError, IndexError):
+            except ValueError, IndexError:
                 raise self._refuse(node, _OTHER_TYPE) from None
         is_known = type in _SCALAR_TYPES or type in _COLLECTION_KINDS or type == "merge"
         if node.kind == "list" and not node.children and (is_known or type.startswith("!")):

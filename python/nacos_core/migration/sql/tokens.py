@@ -91,7 +91,7 @@ def _read_text(quoted: str, dialect: Dialect) -> Value:
     if dialect.name != MYSQL:
         return _unescape_postgresql(_text_escape, text) if dialect.name else _NO_DIALECT
     parts = _backslash.split(text)  # faster than a function call for each escape
-    parts[1::2] = map(_MYSQL_ESCAPES.get, parts[1::2], parts[1::2])
+    parts[1::2] = map(_MYSQL_ESCAPES.get, parts[1::2], parts[1::2], strict=True)
     if quote * 2 in text:
         parts[0::2] = [part.replace(quote * 2, quote) for part in parts[0::2]]
     return "".join(parts)

@@ -147,7 +147,7 @@ def _change_case(change: Callable[[str], str], text: str) -> Value:
 def _decode(decode: Callable[[str], bytes], text: str) -> Value:
     try:
         return from_bytes(decode(text))
-    except (ValueError, binascii.Error):
+    except ValueError, binascii.Error:
         return None
 
 

@@ -1,7 +1,7 @@
 """``nacos_core.client.admin``, the client for administrators of version 0.1.0. The package itself does not use it."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from typing import IO, Any, Self, TypeVar
+from typing import IO, Any, Self
 
 import httpx
 
@@ -21,8 +21,6 @@ from nacos_core.client.tls import Tls
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.results.config import FoundConfig as FoundConfig
 from nacos_core.results.config import HistoryEvent as HistoryEvent
-
-Result = TypeVar("Result")
 
 
 class Admin(AdminApi):
@@ -134,7 +132,7 @@ class Admin(AdminApi):
         """Write a backup of all data of the server to ``file``, which is empty. Return its size in bytes."""
         return await download_backup(self, file, progress)
 
-    async def read_raw(
+    async def read_raw[Result](
         self, path: str, query: Mapping[str, str], read: Callable[[httpx.Response], Awaitable[Result]]
     ) -> Result:
         """Send a GET request whose response is not JSON, and return the result of ``read``. Raises as ``request``."""

@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.consensus.peers.handshake import Identity
 
-Q = TypeVar("Q")
 A = TypeVar("A")
 
 Found: TypeAlias = A | msgspec.Raw | None
@@ -62,11 +61,11 @@ class ClusterQuery:
         if cluster is not None:
             cluster.answer(ClientQuery, self._handle_query)
 
-    def answer(self, topic: Topic[Q, A], find: Callable[[Q], Found[A] | Awaitable[Found[A]]]) -> None:
+    def answer[Q, A](self, topic: Topic[Q, A], find: Callable[[Q], Found[A] | Awaitable[Found[A]]]) -> None:
         """Answer the questions of a topic from now on. Until then, this member responds like one that is too old."""
         self._finders[topic] = find
 
-    async def ask_all(self, topic: Topic[Q, A], question: Q) -> Answers[A]:
+    async def ask_all[Q, A](self, topic: Topic[Q, A], question: Q) -> Answers[A]:
         """Ask all members, including this one."""
         query = topic.question.write(question)
         own: list[Row] = []
@@ -85,7 +84,7 @@ class ClusterQuery:
         # A node that is joining is not in its own list of members yet.
         return Answers(topic.answer, {own_id: own} | others, {own_id: ""} | self._list_addresses())
 
-    async def ask_others(self, topic: Topic[Q, A], question: Q) -> Answers[A]:
+    async def ask_others[Q, A](self, topic: Topic[Q, A], question: Q) -> Answers[A]:
         """Ask all members except this one."""
         rows = await self._ask_others(topic.question.write(question))
         addresses = self._list_addresses()

@@ -46,7 +46,7 @@ class Streams:
             async with stream, trio.open_nursery() as nursery:
                 nursery.start_soon(self._write, connection, stream, nursery.cancel_scope)
                 await self._read(connection, stream)
-        except* (trio.BrokenResourceError, trio.ClosedResourceError):
+        except* trio.BrokenResourceError, trio.ClosedResourceError:
             pass  # the peer has disconnected; its state is removed below
         finally:
             del self._writers[connection]

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Callable
 from math import inf
-from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
 import trio
 
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from nacos_core.server.push.udp_port import UdpPort
     from nacos_core.system.clock import WallClock
 
-AnyKey = TypeVar("AnyKey")
 Watcher: TypeAlias = Callable[[], None]
 
 
@@ -47,7 +46,7 @@ _DENIED_COUNT_MAX: Final = 1000
 """Remembered notifications that 1.x clients lacked a permission for. These clients also ask again within 30 s."""
 
 
-def _tracker(rule: retries.Retries) -> PushTracker[AnyKey]:
+def _tracker[AnyKey](rule: retries.Retries) -> PushTracker[AnyKey]:
     return PushTracker(
         ack_timeout_seconds=rule.timeout_ms / 1000, retry_seconds=rule.pause_seconds, tries_max=rule.tries_max
     )

@@ -1,16 +1,13 @@
 """Tracks acknowledgements of the pushes of fuzzy watches, and schedules retries. The core tracks all other pushes."""
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 import msgspec
 
 from nacos_core.system.deadlines import Deadlines
 
-Key = TypeVar("Key")
 
-
-class _Awaited(msgspec.Struct, Generic[Key], eq=False):
+class _Awaited[Key](msgspec.Struct, eq=False):
     connection: int
     key: Key
     tries: int
@@ -18,7 +15,7 @@ class _Awaited(msgspec.Struct, Generic[Key], eq=False):
     """None: the push failed and waits for its retry."""
 
 
-class Due(msgspec.Struct, Generic[Key], frozen=True):
+class Due[Key](msgspec.Struct, frozen=True):
     """Result of ``PushTracker.take_due``."""
 
     retries: list[tuple[int, Key]]
@@ -26,7 +23,7 @@ class Due(msgspec.Struct, Generic[Key], frozen=True):
     """Connections whose last attempt was not acknowledged."""
 
 
-class PushTracker(Generic[Key]):
+class PushTracker[Key]:
     """Pushes that wait for an acknowledgement or a retry. Each connection has at most one push per key.
 
     Args:

@@ -1,7 +1,7 @@
 """Adds the remedy of a cluster with a standby site to the troubles and refusals of a member that has no leader."""
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -12,8 +12,6 @@ from nacos_core.system.troubles import Trouble
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.replication.proposals import Complete
-
-T = TypeVar("T")
 
 
 def name_promotion(trouble: Trouble, standby_site: str) -> Trouble:
@@ -52,7 +50,7 @@ class AdvisingConsensus:
         advised = self._advise(complete)
         return Observed(advised, complete.on_applied) if type(complete) is Observed else advised
 
-    def _advise(self, complete: Callable[[T | NacosCoreError], None]) -> Callable[[T | NacosCoreError], None]:
+    def _advise[T](self, complete: Callable[[T | NacosCoreError], None]) -> Callable[[T | NacosCoreError], None]:
         def complete_with_advice(result: T | NacosCoreError) -> None:
             machine = self._replica.machine
             if type(result) is NotReady and not self._replica.leader_id and not machine.is_outdated:

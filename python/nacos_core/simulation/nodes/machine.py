@@ -23,7 +23,6 @@ from nacos_core.simulation.nodes.recorder import StateMachineRecorder
 from nacos_core.simulation.nodes.scheduling import Pause, current_pause
 from nacos_core.simulation.nodes.storage import SimulatedStorage
 from nacos_core.system.identity import IDENTITY_FILE, Identity
-from nacos_core.system.services import Arguments, Result
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.interfaces import StateMachine
@@ -253,7 +252,7 @@ class Machine:
         self.has_set_aside = True
         raise OSError("an empty machine takes over")
 
-    async def _run_in_thread(
+    async def _run_in_thread[*Arguments, Result](
         self, call: Callable[[*Arguments], Result], /, *arguments: *Arguments, abandon_on_cancel: bool = False
     ) -> Result:
         try:
@@ -264,7 +263,7 @@ class Machine:
             raise
         try:
             result = call(*arguments)
-        except (LogFull, LogCorrupt):
+        except LogFull, LogCorrupt:
             raise  # the node goes on
         except LogError as error:
             self.fail(error)

@@ -73,7 +73,7 @@ class QuotaClients(ClientPool):
                 is_done = True
         except CommandRefused:
             pass
-        except (NacosCoreError, LogError):
+        except NacosCoreError, LogError:
             return
         finally:
             current_process.set(None)

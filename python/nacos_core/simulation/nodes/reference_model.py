@@ -2,16 +2,13 @@
 
 import hashlib
 from collections.abc import Mapping
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDefaults
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
 from nacos_core.replication.commands import Command, RawOutcome
-
-Key = TypeVar("Key")
-Thing = TypeVar("Thing")
 
 PUBLIC: Final = "public"
 HASH_PLACES: Final = 10_000
@@ -146,7 +143,7 @@ def _is_held(state: State, key: str, stamped_ms: int) -> bool:
     return key in state.locks and stamped_ms < state.locks[key].until_ms
 
 
-def _without(things: Mapping[Key, Thing], key: Key) -> Mapping[Key, Thing]:
+def _without[Key, Thing](things: Mapping[Key, Thing], key: Key) -> Mapping[Key, Thing]:
     return {other: thing for other, thing in things.items() if other != key}
 
 

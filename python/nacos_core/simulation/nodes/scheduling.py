@@ -4,15 +4,13 @@ import threading
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from random import Random
-from typing import Final, TypeVar
+from typing import Final
 
 import trio
 import trio.testing
 from trio._core import _run
 
 from nacos_core.simulation.timeline import Timeline, Trace
-
-Result = TypeVar("Result")
 
 RESUME_SECONDS: Final = 0.00001
 """Time between two tasks that continue after a pause."""
@@ -31,7 +29,7 @@ class _ThreadRandom:
         return getattr(self._seeded if threading.get_ident() == self._thread else self._others, name)
 
 
-def run(main: Callable[[], Awaitable[Result]], rng: Random, instrument: trio.abc.Instrument) -> Result:
+def run[Result](main: Callable[[], Awaitable[Result]], rng: Random, instrument: trio.abc.Instrument) -> Result:
     """Run ``main`` like ``trio.run``, with simulated time from 0. ``rng`` determines the order of ready tasks."""
     before = {name: getattr(_run, name) for name in (SWITCH, RNG)}
     setattr(_run, SWITCH, True)

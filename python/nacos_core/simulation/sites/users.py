@@ -77,7 +77,7 @@ class Users:
         current_process.set(process)
         try:
             token = await process.node.locks.acquire(f"lock{next(self._numbers)}", expires_after_ms=500)
-        except (NacosCoreError, LogError):
+        except NacosCoreError, LogError:
             return
         finally:
             current_process.set(None)

@@ -87,7 +87,7 @@ class Windows(Platform):
 
     @property
     def monotonic_seconds(self) -> Callable[[], float]:
-        return partial(time.perf_counter)  # before Python 3.13, ``monotonic`` moves in steps of 16 ms
+        return partial(time.perf_counter)
 
     uptime_ns = staticmethod(partial(time.perf_counter_ns))
 

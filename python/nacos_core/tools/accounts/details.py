@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import nacos_core
 from nacos_core.client.administration.notes import format_time
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from nacos_core.results.accounts import AccountDetails
     from nacos_core.tools.shared.printer import Printer
 
-Item = TypeVar("Item")
 
 details_flag: Final = flag("--details", help="show last uses and restrictions also in a pipe and in JSON")
 _HEADS: Final = {"lastUse": "LAST USE", "disabled": "DISABLED", "networks": "NETWORKS"}
@@ -34,7 +33,7 @@ def load_details(out: Printer, client: BlockingClient, is_asked: bool) -> Accoun
     return found
 
 
-def show_list(
+def show_list[Item](
     out: Printer,
     items: Iterable[Item],
     heads: Sequence[str],

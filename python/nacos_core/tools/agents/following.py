@@ -13,7 +13,7 @@ from nacos_core.client.opening import open_tasks
 from nacos_core.errors import NacosCoreError
 from nacos_core.tools.agents.file_report import FileReporter
 from nacos_core.tools.agents.guarded_file import GuardedFile, Rejected
-from nacos_core.tools.agents.sources import Content, Source, State
+from nacos_core.tools.agents.sources import Content, Source
 from nacos_core.tools.shared.printer import Printer
 
 RETRY_SECONDS: Final = 5.0
@@ -49,7 +49,7 @@ class Follower:
                 await anyio.sleep(settle_seconds)
                 is_first = False
 
-    async def read(
+    async def read[State](
         self, name: Hashable, watch: Callable[[], AbstractAsyncContextManager[AsyncIterator[State]]]
     ) -> State:
         """See ``Watches``."""

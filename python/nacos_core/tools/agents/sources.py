@@ -3,13 +3,11 @@
 from collections.abc import AsyncIterator, Callable, Hashable
 from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from nacos_core import Client, Config, NotFound
 from nacos_core.domain.naming.file_states import FileInput
 from nacos_core.errors import ConfigRefused
-
-State = TypeVar("State")
 
 
 class Watches(Protocol):
@@ -17,7 +15,7 @@ class Watches(Protocol):
 
     client: Client
 
-    async def read(
+    async def read[State](
         self, name: Hashable, watch: Callable[[], AbstractAsyncContextManager[AsyncIterator[State]]]
     ) -> State:
         """Return the latest state, and build the file again after each later one."""

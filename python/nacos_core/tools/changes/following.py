@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Final, cast
 
 import nacos_core
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
@@ -20,12 +20,11 @@ if TYPE_CHECKING:
     from nacos_core.results.rollouts import RolloutStatus, WatchedAddresses
     from nacos_core.tools.shared.printer import Printer
 
-Details = TypeVar("Details")
 
 _RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 
 
-def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
+def settle[Details](out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
     """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
     if change.request_id is None:  # the note of a request names them
         report_meetings(out, client, change)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from importlib import import_module
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -23,7 +23,6 @@ from nacos_core.tools.shared.words import Words
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 _CONTEXT: Final[dict[str, Any]] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
 _QUOTED: Final = re.compile(r""":? ['"].*['"]""", re.DOTALL)
@@ -57,7 +56,7 @@ argument: Final = partial(click.argument, cls=Argument)
 json_option: Final = flag("--json", help="print JSON")
 
 
-def combine(*decorators: Callable[[Any], Any]) -> Callable[[Function], Function]:
+def combine[Function: Callable[..., Any]](*decorators: Callable[[Any], Any]) -> Callable[[Function], Function]:
     """Return one decorator for several options, which keep their order."""
 
     def decorate(function: Function) -> Function:

@@ -68,7 +68,7 @@ def moment(text: str) -> datetime:
     try:
         found = datetime.fromisoformat(text)
         found.timestamp()
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         raise click.BadParameter(f"{text!r} is not a time such as 2027-03-01T02:00+08:00") from None
     return found
 

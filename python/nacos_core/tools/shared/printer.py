@@ -6,7 +6,7 @@ import os
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 from unicodedata import combining, east_asian_width
 
 import msgspec
@@ -18,7 +18,6 @@ from nacos_core.tools.shared.target import Target
 if TYPE_CHECKING:
     from rich.progress import Progress
 
-Item = TypeVar("Item")
 
 _PATCH_STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
 _OUTAGES: Final = "nacos_core.client.outages"
@@ -101,7 +100,9 @@ class Printer:
         """Print the lines of a difference with their tabs."""
         self._print([("\t".join(map(to_line, it.split("\t"))), _PATCH_STYLES.get(it[:1], "")) for it in lines])
 
-    def items(self, items: Iterable[Item], heads: Sequence[str], row: Callable[[Item], Sequence[object]]) -> list[Item]:
+    def items[Item](
+        self, items: Iterable[Item], heads: Sequence[str], row: Callable[[Item], Sequence[object]]
+    ) -> list[Item]:
         """Print a list as JSON or as a table, and return it."""
         found = list(items)
         self.result(found)

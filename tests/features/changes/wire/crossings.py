@@ -181,7 +181,7 @@ class Write(NamedTuple):
     def attempt(self, case, **terms):
         try:
             return self.make(case, **terms)
-        except (ServerRefused, CommandRefused, PlanRefused):
+        except ServerRefused, CommandRefused, PlanRefused:
             return REFUSED
 
 

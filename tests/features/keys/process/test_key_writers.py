@@ -33,7 +33,7 @@ def test_twenty_writers_lose_no_key_while_the_leader_is_killed(cluster_of):
             try:
                 query = {"dataId": NAME, "groupName": phrases.GROUP}
                 answer = call_http(node.port, "POST", KEYS, query, body, {}, node.host, PATIENCE_S)
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 node = cluster.nodes[next(turns) % 3]
                 return False
             assert answer.status == 200 or answer.status >= 500, "another writer is no reason for a refusal"

@@ -103,7 +103,7 @@ def _list_tracked(root: Path, option: str, start: bytes) -> set[Path]:
     command = ["git", "-c", "core.fsmonitor=false", "ls-files", option, "-z"]
     try:
         listed = subprocess.run(command, cwd=root, capture_output=True, timeout=_GIT_SECONDS, check=False).stdout
-    except (FileNotFoundError, PermissionError):  # this user has no Git, so it has not made this folder
+    except FileNotFoundError, PermissionError:  # this user has no Git, so it has not made this folder
         return set()
     except subprocess.TimeoutExpired:
         raise SettingsError(f"`git ls-files` in {root} takes more than {_GIT_SECONDS} s") from None

@@ -80,7 +80,7 @@ async def create_administrator(call: Call, asked: NewAdministrator) -> Login | R
     password = asked.password or accounts.generate_password()
     try:
         await apply(call, await accounts.build_create_administrator(password), "")
-    except (AccountRefused, CommandRefused):
+    except AccountRefused, CommandRefused:
         if accounts.known.administrator is None:
             raise
         return _EXISTS

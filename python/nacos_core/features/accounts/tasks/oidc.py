@@ -222,7 +222,10 @@ def check_id_token(
     from joserfc.jws import JWSRegistry
 
     registry = JWSRegistry(algorithms=list(_ALGORITHMS), strict_check_header=False)
-    options = {"iss": {"essential": True, "value": issuer}, "aud": {"essential": True, "value": client_id}}
+    options: dict[str, Any] = {
+        "iss": {"essential": True, "value": issuer},
+        "aud": {"essential": True, "value": client_id},
+    }
     parameters = {"nonce": nonce, "client_id": client_id, "access_token": access_token}
     try:
         decoded = jwt.decode(token, KeySet.import_key_set(keys), registry=registry)

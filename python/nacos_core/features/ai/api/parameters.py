@@ -1,7 +1,7 @@
 """Parameters that the endpoints of all kinds share."""
 
 from collections.abc import AsyncGenerator, Callable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -18,8 +18,6 @@ from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, text
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page, page, success, to_json
-
-T = TypeVar("T")
 
 AI_PAGE_SIZE_MAX: Final = 1000
 """Larger page sizes are reduced to this, also for the number of pages."""
@@ -64,7 +62,7 @@ def any_of(kind: Kind, parameter: str = "") -> Target:
     return composed(read, NAMESPACE_ID_INPUT, *([Input(parameter, "The name, or a part of it.")] if parameter else []))
 
 
-def read_json(name: str, text: str | bytes, type: type[T]) -> T:
+def read_json[T](name: str, text: str | bytes, type: type[T]) -> T:
     """Return the value of a parameter that is JSON."""
     try:
         return msgspec.json.decode(text, type=type)
@@ -104,18 +102,18 @@ class Paged(Parameters):
     page_no: int = PAGE_NO
     page_size: int = PAGE_SIZE
 
-    def cut(self, items: Sequence[T], show: Callable[[T], object]) -> Page:
+    def cut[T](self, items: Sequence[T], show: Callable[[T], object]) -> Page:
         """Return the requested page, with ``show(item)`` for its items."""
         size = min(self.page_size, AI_PAGE_SIZE_MAX)
         chosen = items[(self.page_no - 1) * size : self.page_no * size]
         return page([show(each) for each in chosen], len(items), self.page_no, size)
 
-    async def stream(self, call: Call, items: Sequence[T], show: Callable[[T], object]) -> Deferred:
+    async def stream[T](self, call: Call, items: Sequence[T], show: Callable[[T], object]) -> Deferred:
         """Answer with the requested page item by item, because the items may be large."""
         chosen: list[T] = []
         empty = msgspec.structs.replace(self.cut(items, chosen.append), page_items=[])
 
-        async def parts() -> AsyncGenerator[bytes, None]:
+        async def parts() -> AsyncGenerator[bytes]:
             for each in chosen:
                 yield to_json([show(each)])
 

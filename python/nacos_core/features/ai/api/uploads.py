@@ -76,9 +76,10 @@ def _unpack(kind: PackageKind, body: bytes) -> dict[str, _Package]:
     found = archives.split(files, kind.main)
     tops = {each.partition("/")[0] for each in found}
     others = {path.partition("/")[0] for path in files if "/" in path} - tops if found and "" not in tops else ()
+    found |= {f"{each}/": {} for each in sorted(others)}
     return {
         folder: _Package(own, {path: modes[folder + path] for path in own if folder + path in modes})
-        for folder, own in (found | {f"{each}/": {} for each in sorted(others)}).items()
+        for folder, own in found.items()
     }
 
 

@@ -120,7 +120,7 @@ async def _merge(call: Call, undo: Undo, publication: PublishConfig, revision: s
     question = RevertKeys(key[2], context.state[Values].secret_texts(key[0]), *map(to_stored, (before, after, now)))
     try:
         reverted = await context.own(KeyReader).ask(question, Reverted)
-    except (ConfigRefused, NotReady):
+    except ConfigRefused, NotReady:
         return None
     if reverted.changed_again:
         undo.changed_again += reverted.changed_again

@@ -1,7 +1,7 @@
 """Endpoints that apply a set of changes all or nothing: at once, or in steps (docs/reference/git.md)."""
 
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -88,9 +88,6 @@ class PlannedChangeSet(ChangeSet, rename="camel", forbid_unknown_fields=True):
     plan: RolloutPlan = RolloutPlan()
 
 
-AnySet = TypeVar("AnySet", bound=ChangeSet)
-
-
 class Apply(Parameters):
     body: bytes = composed(lambda call: call.request.body, body=Body(ChangeSet))
     is_of_folder: bool = flag(
@@ -163,9 +160,9 @@ async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     return StartedChange(call.context.state[ChangeStore].find_id(f"rollout-{number}"), number, warnings)
 
 
-async def _read_set(call: Call, asked: Apply, kind: type[AnySet]) -> AnySet:
+async def _read_set[AnySet: ChangeSet](call: Call, asked: Apply, kind: type[AnySet]) -> AnySet:
     try:
-        return await call.context.background.run_in_thread(partial(msgspec.json.decode, asked.body, type=kind))
+        return await call.context.background.run_in_thread(msgspec.json.Decoder(kind).decode, asked.body)
     except DECODING_ERRORS as error:
         raise RequestError(400, VALIDATION, f"the body is not a set of changes in JSON: {error}") from None
 

@@ -1,6 +1,5 @@
 """Endpoints that compare versions with those of the last apply of a folder, and confirm versions (reference/git.md)."""
 
-from functools import partial
 from typing import Final
 
 import msgspec
@@ -74,9 +73,8 @@ async def confirm_versions(call: Call, asked: ReadVersions) -> bool:
 async def _read(call: Call, asked: ReadVersions, *actions: Action) -> list[ReadVersion]:
     """Return the versions in the body, after a check of their names and of the rights."""
     background = call.context.background
-    versions: list[ReadVersion]
     try:
-        versions = await background.run_in_thread(partial(msgspec.json.decode, asked.body, type=list[ReadVersion]))
+        versions = await background.run_in_thread(msgspec.json.Decoder(list[ReadVersion]).decode, asked.body)
     except DECODING_ERRORS as error:
         raise RequestError(400, VALIDATION, f"the body is not a list of versions in JSON: {error}") from None
     if len(versions) > CHANGES_COUNT_MAX:

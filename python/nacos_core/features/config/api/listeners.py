@@ -4,7 +4,7 @@ Clients that poll are known while they wait, others as long as they are connecte
 """
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -18,8 +18,6 @@ from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, lenient_flag, optional_text, text
 from nacos_core.server.response_styles import MissingParameter
-
-Q = TypeVar("Q")
 
 _COLLECTED: Final = 200
 
@@ -87,7 +85,7 @@ def list_configs_of_client(call: Call, asked: ConfigsOfClient) -> Deferred:
     return DEFERRED
 
 
-def _ask_all(call: Call, topic: Topic[Q, list[Row]], question: Q, show: Callable[[list[Row]], object]) -> Deferred:
+def _ask_all[Q](call: Call, topic: Topic[Q, list[Row]], question: Q, show: Callable[[list[Row]], object]) -> Deferred:
     async def ask() -> object:
         answers = await call.ask_all(topic, question)
         return show(answers.joined())

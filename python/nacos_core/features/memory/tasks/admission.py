@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
 
@@ -45,7 +45,6 @@ _SPARE_SHARE: Final = 16
 """This part of the old records goes beyond the need, so that not every write waits for a deletion."""
 _NO_GROWTH: Final = Growth()
 
-T = TypeVar("T")
 
 _logger = logging.getLogger(__name__)
 
@@ -169,7 +168,7 @@ class MemoryAdmission:
                 limit_bytes = self.limits.room.limit_bytes
                 _logger.warning("%s: bytes=%d limit=%d", each.text, self.usage.stored_bytes, limit_bytes)
 
-    async def _compute(self, work: Callable[[], T]) -> T:
+    async def _compute[T](self, work: Callable[[], T]) -> T:
         return work() if self._estimate() < _INLINE_BYTES else await self._host.run_in_thread(work)
 
     def _find_start(self) -> int:

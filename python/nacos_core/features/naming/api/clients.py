@@ -5,7 +5,6 @@ address are known on all nodes.
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 import msgspec
 
@@ -24,8 +23,6 @@ from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, to_json
 from nacos_core.server.streaming import Parts
-
-T = TypeVar("T")
 
 
 class _Client(msgspec.Struct, rename="camel"):
@@ -205,7 +202,7 @@ def get_responsible_server(call: Call, asked: ClientAddress) -> ResponsibleServe
     return ResponsibleServer(addresses.get(node_id, ""))
 
 
-def _find(
+def _find[T](
     call: Call, topic: Topic[str, list[Row]], client_id: str, own: list[Row], show: Callable[[str, list[Row]], T]
 ) -> T | Deferred:
     """Answer with ``show(client as JSON, its rows)``. Ask the other members if ``own`` has no rows."""

@@ -5,7 +5,7 @@ All nodes know the publishers of a service. Each node knows only its own subscri
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 import trio
@@ -22,8 +22,6 @@ from nacos_core.server.endpoint import ADMIN, GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION, Page, cut_page
-
-T = TypeVar("T")
 
 _PAGE_SIZE_V1_DEFAULT: Final = 1000
 
@@ -186,7 +184,7 @@ def _name_by_service(call: Call, rows: list[Row], services: Iterable[tuple[str, 
     ]
 
 
-def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[PublisherInfo]], T]) -> T | Deferred:
+def _find_publishers[T](call: Call, asked: ClientsOfService, show: Callable[[list[PublisherInfo]], T]) -> T | Deferred:
     """Answer with ``show(publishers)``. Only their own nodes know the ids of connections, so the others are asked."""
     rows = [
         PublisherInfo(*row)

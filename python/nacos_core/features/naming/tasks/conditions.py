@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 import trio
@@ -21,9 +21,6 @@ from nacos_core.results.naming import State
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Host
 from nacos_core.server.scans import find_idle_services
-
-Q = TypeVar("Q")
-A = TypeVar("A")
 
 LOOK_SECONDS: Final = 5.0
 _PAUSE_FACTOR: Final = 20
@@ -79,7 +76,7 @@ class Assessment:
 
         await context.background.for_each(keys, assess)
 
-    async def _ask(self, topic: Topic[Q, A], question: Q) -> dict[str, A]:
+    async def _ask[Q, A](self, topic: Topic[Q, A], question: Q) -> dict[str, A]:
         answers = await self._context.cluster_query.ask_all(topic, question)
         self.missing_members = sorted({*self.missing_members, *answers.missing})
         return answers.by_address

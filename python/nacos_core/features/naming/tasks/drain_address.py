@@ -1,7 +1,6 @@
 """Drains an address in several services side by side, and joins their reports."""
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TypeVar
 
 import trio
 
@@ -11,10 +10,8 @@ from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.results.naming import DrainReport
 from nacos_core.server.response_styles import RequestError
 
-T = TypeVar("T")
 
-
-async def run_each(drains: Sequence[Drain], work: Callable[[Drain], Awaitable[T]]) -> list[T]:
+async def run_each[T](drains: Sequence[Drain], work: Callable[[Drain], Awaitable[T]]) -> list[T]:
     """Return the results in the order of the drains. An error is raised only after all others have ended.
 
     A service that the address has left meanwhile is no error, unless it has left all.
@@ -49,5 +46,5 @@ def join(reports: Sequence[DrainReport]) -> DrainReport:
     )
 
 
-def _unite(lists: Iterable[list[T]]) -> list[T]:
+def _unite[T](lists: Iterable[list[T]]) -> list[T]:
     return list(dict.fromkeys(item for each in lists for item in each))

@@ -208,7 +208,7 @@ async def _check_http(stream: trio.abc.Stream, request: bytes) -> CheckResult:
             if not more:
                 break
             received += more
-    except (trio.BrokenResourceError, OSError):
+    except trio.BrokenResourceError, OSError:
         return CheckResult.FAILED_DEFINITELY
     return http_verdict(received.partition(b"\n")[0])
 

@@ -94,7 +94,7 @@ class KeyFollower:
         try:
             edited = await self._repeat(behind)
             await proposer.apply(replace(outdating, content=edited.content.encode()))
-        except (ConfigRefused, CommandRefused):  # also if the new content does not pass its schema
+        except ConfigRefused, CommandRefused:  # also if the new content does not pass its schema
             await proposer.apply(outdating)
 
     async def check_later(self, request: Request) -> None:
