@@ -22,6 +22,7 @@ _YAML_PROBLEMS: Final = {
     "mapping values are not allowed": "a colon cannot stand here: check the indentation, or put the value in quotes",
     "expected <block end>": "unexpected text: check the indentation and the quotes",
     "expected ','": "a comma or a closing bracket is missing",
+    "exceeded maximum nesting depth": TOO_DEEP,
 }
 """Our texts, by the beginning of those of PyYAML."""
 _TOML_KEY_PARTS_MAX: Final = 100

@@ -211,7 +211,10 @@ class Writes:
 
     def open(self, steps: Iterable[Step]) -> None:
         """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
-        self._steps = sorted(steps, key=lambda step: list(STAGES).index(step.stage))
+        self._steps = list(steps)
+        if unknown := {step.stage for step in self._steps}.difference(STAGES):
+            raise ValueError(f"unknown stages of writes: {', '.join(sorted(unknown))}")
+        self._steps.sort(key=lambda step: list(STAGES).index(step.stage))
         for origin in get_args(Origin):
             self._lay_way(origin)
         self.receipts.warners = [step.warn for step in self._steps if step.warn]
