@@ -16,8 +16,11 @@ from support.wire.client import Closed, GrpcConnection, call_http
 if TYPE_CHECKING:
     from support.node_process import StartNode
 
-IDLE_BYTES_MAX = 64 * 1024 * 1024
-"""For the extension of the tests, which is larger. `make compare` measures the optimized one."""
+IDLE_BYTES_MAX = 80 * 1024 * 1024
+"""For the extension of the tests, which is larger. `make compare` measures the optimized one.
+
+About 7 MiB are the functions that CPython 3.14 keeps for deferred annotations, even for those that nobody reads.
+"""
 CONNECTION_BYTES_MAX = 25 * 1024
 OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
