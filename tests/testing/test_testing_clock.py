@@ -119,8 +119,9 @@ def test_tokens_expire(server) -> None:
     server.advance(seconds=TOKEN_TTL_SECONDS - 60)
     assert call(server, "GET", "/nacos/v1/cs/configs", **query) == b"1"
     server.advance(seconds=61)
-    with pytest.raises(urllib.error.HTTPError, match="403"):
+    with pytest.raises(urllib.error.HTTPError, match="403") as refused:
         call(server, "GET", "/nacos/v1/cs/configs", **query)
+    refused.value.close()
     assert call(server, "GET", "/nacos/v1/cs/configs", **query | {"accessToken": log_in(server)}) == b"1"
 
 

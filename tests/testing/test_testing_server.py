@@ -47,8 +47,12 @@ def post(server: nacos_core.testing.Server, path: str, method: str = "POST", **p
     request = urllib.request.Request(
         f"{server.url}{path}?{urllib.parse.urlencode(parameters)}", data=b"", method=method
     )
-    with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
-        return response.read()
+    try:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            return response.read()
+    except urllib.error.HTTPError as error:
+        error.close()
+        raise
 
 
 def register_over_http(server: nacos_core.testing.Server, ip: str = "10.0.0.1") -> None:

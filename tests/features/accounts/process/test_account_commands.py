@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import os
 import pty
+import subprocess
+import sys
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread
@@ -122,9 +124,12 @@ def test_user_is_not_created_without_a_password(
 
 def run_at_prompt(tool: Tool, *arguments: str, typed: list[str]) -> tuple[int, str]:
     """Run a command in a terminal of its own, answer each of its prompts, and return its exit code and output."""
-    process, terminal = pty.fork()
-    if process == 0:
-        os.execve(COMMAND[0], [*COMMAND, *arguments], tool.environment)
+    terminal, its_side = pty.openpty()  # not `pty.fork`, because this process has threads
+    log_in = "import os, sys; os.login_tty(0); os.execv(sys.argv[1], sys.argv[1:])"
+    process = subprocess.Popen(
+        [sys.executable, "-c", log_in, *COMMAND, *arguments], stdin=its_side, env=tool.environment
+    )
+    os.close(its_side)
     shown, answers = b"", [f"{each}\n".encode() for each in typed]
     try:
         while part := os.read(terminal, 4096):
@@ -134,7 +139,7 @@ def run_at_prompt(tool: Tool, *arguments: str, typed: list[str]) -> tuple[int, s
     except OSError:  # the command has ended
         pass
     os.close(terminal)
-    return os.waitstatus_to_exitcode(os.waitpid(process, 0)[1]), shown.decode()
+    return process.wait(), shown.decode()
 
 
 @pytest.mark.thorough
