@@ -127,7 +127,7 @@ NO_SCHEMAS = [
     ('{"$ref": "#/$defs/none"}', "Pointer '/$defs/none' does not exist"),
     ('{"pattern": "("}', 'at /pattern: "(" is not a "regex"'),
     ('{"pattern": "(?=a)b"}', "patterns must be small, without look-around and backreferences"),
-    ('{"pattern": "((a{1,100}){1,100}){1,100}"}', "patterns must be small"),
+    ('{"pattern": "((a{1,1000}){1,1000}){1,1000}"}', "patterns must be small"),
     ('{"not":' * 3000 + "{}" + "}" * 3000, "ecursion"),  # of the parser or of the validator
 ]
 
