@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import io
+import itertools
 import json
 import time
 import zipfile
@@ -59,6 +60,8 @@ class Registry:
     def service(self, at: int = -1, **properties: str) -> JavaObject:
         factory = JavaObject(self.jvms["client"], f"{NACOS}.api.ai.AiFactory")
         self.services.append(factory.object_of("createAiService", self.site.properties(at, **QUICK | properties)))
+        with contextlib.suppress(ClientError):  # the client can cancel its first call for agents, as the manual says
+            self.services[-1].object_of("agent").getAgentCard("absent")
         return self.services[-1]
 
     def client(self, part: str, at: int = -1, **properties: str) -> JavaObject:
@@ -263,15 +266,18 @@ def test_agent_card_is_released_served_and_followed(ai: Registry) -> None:
 
 
 def test_published_formats_are_decoded(ai: Registry) -> None:
-    agent, remote, local = unique("agent"), unique("remote"), unique("local")
+    agent, flat, remote, local = unique("agent"), unique("flat"), unique("remote"), unique("local")
+    old_form = {"securityRequirements": ai_samples.SECURITY}
     for path, parameter, document in (
+        ("a2a", "agentCard", ai_samples.SECURE_CARD | old_form | {"name": flat, "skills": [{"id": "a", **old_form}]}),
         ("a2a", "agentCard", ai_samples.SECURE_CARD | {"name": agent}),
         ("mcp", "serverSpecification", ai_samples.REMOTE_SERVER | {"name": remote}),
         ("mcp", "serverSpecification", ai_samples.LOCAL_SERVER | {"name": local}),
     ):
         form, login = {parameter: json.dumps(document)}, {"accessToken": ai.site.accounts.token}
         assert call_http(ai.site.nodes[0].port, "POST", f"/nacos/v3/admin/ai/{path}", None, form, login).status == 200
-    for found in (ai.client("agent").getAgentCard(agent), ai.maintainer("a2a").getAgentCard(agent)):
+    for reader, name in itertools.product((ai.client("agent"), ai.maintainer("a2a")), (agent, flat)):
+        found = reader.getAgentCard(name)
         assert (found["url"], found["security"]) == (ai_samples.OLD_INTERFACE["url"], ai_samples.SECURITY)
     servers = ai.client("mcp")
     assert servers.getMcpServer(remote)["backendEndpoints"][0].items() >= ai_samples.ADDRESS.items()

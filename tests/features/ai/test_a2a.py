@@ -63,6 +63,13 @@ def test_new_requirements_reach_clients_in_the_old_form() -> None:
     assert a2a.unite(SECURE_CARD)["securityRequirements"] == REQUIREMENTS
 
 
+@pytest.mark.parametrize("given", [REQUIREMENTS, SECURITY, [{"schemes": each} for each in SECURITY]])
+def test_each_requirement_of_a_skill_has_schemes(given) -> None:
+    (skill,) = served(OLD | {"skills": [{"id": "a", "securityRequirements": given}]})["skills"]
+    assert [sorted(each["schemes"]) for each in skill["securityRequirements"]] == [["key", "token"], []]
+    assert skill["securityRequirements"][0]["schemes"]["token"] == {"list": ["read"]}
+
+
 def test_requirements_of_the_java_client_come_back() -> None:
     card = served(OLD | {"securityRequirements": SECURITY})
     assert card["security"] == card["securityRequirements"] == SECURITY

@@ -4,6 +4,7 @@ The official clients of Nacos decode the types of 0.3. The SDK of 1.0 also reads
 where a card has both. So a card gets the addresses of both versions, and its security in the form of 0.3.
 """
 
+import re
 from typing import Final
 
 from nacos_core.domain.ai.rules import Reason, Refused
@@ -15,6 +16,8 @@ _OLD_VERSION, _NEW_VERSION = "0.3.0", "1.0"
 """The defaults for a card with ``url``, and for one with ``supportedInterfaces``."""
 _OLD_ADDRESS_FIELDS: Final = ("url", "preferredTransport", "protocolVersion", "additionalInterfaces")
 _ROOT: Final = "agentCard"
+_JAVA_CLIENT: Final = re.compile(r"Nacos-Java-Client:v(\d{1,9})\.(\d{1,9})\.(\d{1,9})")
+_STRICT_JAVA_CLIENT: Final = (3, 3, 1)
 
 # The JSON of 1.0 omits empty values, and the Java client omits all that are not set. The Python client needs them.
 _TEXT: Final = Default(str, "")
@@ -156,10 +159,33 @@ def repair(card: Object) -> Object:
 
 
 def for_clients(card: Object) -> Object:
-    """Return a united card without the requirements of 1.0. The Java client decodes that field in the old form."""
+    """Return a united card without its own requirements of 1.0: Java clients before 3.3.1 expect the old form there."""
+    card = card | {"skills": [_spell_out_requirements(each) for each in card["skills"]]}
     if all(not isinstance(each.get("schemes"), dict) for each in card.get("securityRequirements", ())):
         return card
     return {name: each for name, each in card.items() if name != "securityRequirements"}
+
+
+def for_version(card: Object, client_version: str) -> Object:
+    """Adapt the result of ``for_clients``: Java clients since 3.3.1 refuse the old form, and read ``security``."""
+    found = _JAVA_CLIENT.match(client_version)
+    if found is None or tuple(map(int, found.groups())) < _STRICT_JAVA_CLIENT:
+        return card
+    return {name: each for name, each in card.items() if name != "securityRequirements"}
+
+
+def _spell_out_requirements(skill: Object) -> Object:
+    """Give each requirement its ``schemes``, even an empty one. Otherwise the Java client 3.3.1 refuses the card."""
+    if "securityRequirements" not in skill:
+        return skill
+    return skill | {"securityRequirements": [_to_new_form(each) for each in skill["securityRequirements"]]}
+
+
+def _to_new_form(requirement: Object) -> Object:
+    schemes = requirement.get("schemes")
+    if isinstance(schemes, dict) and all(isinstance(each, dict) for each in schemes.values()):
+        return requirement  # unchanged, because a signature may cover it
+    return {"schemes": {name: {"list": scopes} for name, scopes in _flatten_requirement(requirement, "").items()}}
 
 
 def is_old(protocol_version: str) -> bool:

@@ -23,10 +23,10 @@ from support.ai_samples import (
     SECURITY,
 )
 from support.wire import phrases
+from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from support.node_thread import NodeThread
-    from support.wire.client import GrpcConnection
 
 
 @pytest.fixture
@@ -47,6 +47,18 @@ def test_card_is_served_alike_over_grpc_and_http(registry: Registry, connection:
     card = answer.body["agentCardDetailInfo"]
     assert card == registry.do("GET", "a2a", agentName="a")
     assert (card["url"], card["security"], "securityRequirements" in card) == (OLD_INTERFACE["url"], SECURITY, False)
+
+
+@pytest.mark.parametrize(("version", "expected"), [("3.3.0", SECURITY), ("3.3.1", None), ("3.10.0-BETA", None)])
+def test_old_form_of_requirements_reaches_only_clients_that_decode_it(
+    node: NodeThread, registry: Registry, version: str, expected: object
+) -> None:
+    publish(registry, "agent", "card.json", SECURE_CARD | {"securityRequirements": SECURITY})
+    with GrpcConnection(node.grpc_port) as connection:
+        connection.set_up(version=f"Nacos-Java-Client:v{version}")
+        answer = connection.call("QueryAgentCardRequest", {"namespaceId": registry.namespace, "agentName": "a"})
+    card = answer.body["agentCardDetailInfo"]
+    assert (card["security"], card.get("securityRequirements")) == (SECURITY, expected)
 
 
 def test_documents_that_0_2_0_stored_reach_clients_in_a_usable_form(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.domain.naming.model import write_instances
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.ai import cards, lifecycle
+from nacos_core.features.ai import a2a, cards, lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import IS_EXACT, VERSION, Paged, any_of, both, named
 from nacos_core.features.ai.cards import AGENT, CARD, ENDPOINTS_GROUP, SERVICE, URL, AgentEndpoint, Card
@@ -194,7 +194,9 @@ def query_card(call: GrpcCall, asked: QueriedCard) -> None:
         version, registration = registration, version  # the Python client 3.2.0 swaps them
     agent, registration = target.get(), cards.read_registration(registration)
     found = lifecycle.resolve(AGENT, agent, version)
-    call.answer(agentCardDetailInfo=cards.show_card(call.context.state, agent, found, registration, is_for_calls=True))
+    card = cards.show_card(call.context.state, agent, found, registration, is_for_calls=True)
+    client = msgspec.json.decode(call.context.hub.naming.client_summary(call.request.connection_id) or b"{}")
+    call.answer(agentCardDetailInfo=a2a.for_version(card, client.get("version", "")))
 
 
 class ReleasedCard(OfAgent):
