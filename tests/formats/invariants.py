@@ -79,8 +79,9 @@ def check_keys(stored, key, value):
     chosen = present[len(key) % len(present)]
     for edit in (KeyEdit(key, value), KeyEdit(chosen, value, "json"), KeyEdit(chosen, None)):
         with suppress(Uncertain):
-            edited = edit_keys(content, [edit]).content
-            check_other_keys_stay(content, edited, edit.key)
+            result = edit_keys(content, [edit])
+            edited, (respelled,) = result.content, result.edits or [edit]  # `minIdle` may mean `min-idle`
+            check_other_keys_stay(content, edited, respelled.key)
             way_back = Pair("a", stored, edited.stored)
             way_back.copy(way_back.choose([]))
     with suppress(Uncertain):
