@@ -11,7 +11,7 @@ from nacos_core.system.platforms import PLATFORM
 MIB: Final = 1024 * 1024
 STORED_SHARE: Final = 5
 """Stored data may take this part of the memory. A repair needs it twice; test_memory_limit.py measures the peaks."""
-PROGRAM_BYTES: Final = 64 * MIB
+PROGRAM_BYTES: Final = 80 * MIB
 """The memory of a node without data."""
 REST_SHARE: Final = 3
 """Stored data may take this part of the memory beside the program: a repair holds it twice, with its reserve."""

@@ -282,7 +282,7 @@ def test_smallest_member_decides_also_while_it_is_down(monkeypatch: pytest.Monke
     play(story)
 
 
-@pytest.mark.parametrize(("memory_mib", "stored_mib"), [(80, 8), (100, 12), (128, 21), (160, 32), (256, 51)])
+@pytest.mark.parametrize(("memory_mib", "stored_mib"), [(80, 8), (100, 10), (128, 16), (200, 40), (256, 51)])
 def test_limit_of_a_small_member_leaves_room_for_the_program(memory_mib: int, stored_mib: int) -> None:
     assert Room(memory_mib * MIB).limit_bytes // MIB == stored_mib
 

@@ -171,7 +171,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         fill(cluster.nodes, build, clients_count)
         note_peak("writes")
         stored = read_metric(leader, "stored_bytes")
-        assert 5 / 32 < stored / (memory_mib * MIB) <= 1 / 4
+        assert {128: 15, 256: 40}[memory_mib] < stored / MIB <= memory_mib / 4
         print(f"{kind}: stored: {stored / MIB:.0f} MiB, in use: {read_mib(leader, 'VmRSS')} MiB")
         for node in cluster.nodes:
             take_snapshot(node)
