@@ -42,14 +42,20 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for ulimit -d")]
 
 MIB = 1024 * 1024
+SMALLEST_MIB = 128
 FULL = b"memory for stored data is full"
 
 
 def with_limit(mebibytes: int) -> list[str]:
+    """`ulimit -d` stands for a container. Unlike that, it counts whole stacks, and a busy machine needs more threads.
+
+    Stacks of 8 MiB would take up to a third of the smallest members' memory, although the node does not use them.
+    """
+    stacks = "ulimit -s 1024; " if mebibytes == SMALLEST_MIB else ""
     return [
         "sh",
         "-c",
-        f'ulimit -d {mebibytes * 1024}; exec "$@"',
+        f'{stacks}ulimit -d {mebibytes * 1024}; exec "$@"',
         "sh",
         sys.executable,
         "-c",
@@ -111,8 +117,8 @@ KINDS = {
     "encrypted-2-MB": Kind(partial(write_config, 2_000_000), 3),
     # Old versions are never the cause of a refusal, so new configurations follow when they have filled the room.
     "10-MB-versions": Kind(lambda number: write_config(10_000_000, max(number, 12))),
-    "small-configurations": Kind(partial(write_config, 100), 300, 128),
-    "persistent-instances": Kind(write_instance, 300, 128),
+    "small-configurations": Kind(partial(write_config, 100), 300, SMALLEST_MIB),
+    "persistent-instances": Kind(write_instance, 300, SMALLEST_MIB),
     "large-skills": Kind(partial(write_skill, 4, 1_000_000)),
     "small-files": Kind(partial(write_skill, 900, 20)),
 }
@@ -171,7 +177,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         fill(cluster.nodes, build, clients_count)
         note_peak("writes")
         stored = read_metric(leader, "stored_bytes")
-        assert {128: 15, 256: 40}[memory_mib] < stored / MIB <= memory_mib / 4
+        assert {SMALLEST_MIB: 15, 256: 40}[memory_mib] < stored / MIB <= memory_mib / 4
         print(f"{kind}: stored: {stored / MIB:.0f} MiB, in use: {read_mib(leader, 'VmRSS')} MiB")
         for node in cluster.nodes:
             take_snapshot(node)
