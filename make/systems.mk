@@ -2,10 +2,10 @@
 
 .PHONY: test-windows test-windows-node test-windows-reactor macos-check windows-check test-arm64
 
-## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs wine, micromamba
+## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs micromamba, Wine 10
 test-windows:
-	@for tool in wine micromamba; do command -v $$tool >/dev/null \
-		|| { echo "make: test-windows needs $$tool on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }; done
+	@command -v micromamba >/dev/null \
+		|| { echo "make: test-windows needs micromamba on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }
 	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 

@@ -41,14 +41,14 @@ def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo
     assert not (tmp_path / ".venv").exists()
 
 
-def test_missing_wine_is_named_before_installation(tmp_path: Path) -> None:
+def test_missing_tool_for_windows_is_named_before_installation(tmp_path: Path) -> None:
     shutil.copy(ROOT / "Makefile", tmp_path)
     shutil.copytree(ROOT / "make", tmp_path / "make")
     command = [str(shutil.which("make")), "test-windows"]
     done = subprocess.run(
         command, cwd=tmp_path, env={"PATH": str(tmp_path)}, capture_output=True, text=True, timeout=60
     )
-    assert (done.returncode, "make: test-windows needs wine on PATH" in done.stderr) == (2, True)
+    assert (done.returncode, "make: test-windows needs micromamba on PATH" in done.stderr) == (2, True)
     assert not (tmp_path / ".venv").exists()
 
 

@@ -1,6 +1,6 @@
 """Run these tests with the Windows build of CPython in Wine, against a node of this checkout: ``make test-windows``.
 
-The first argument is the folder that keeps Wine's drive and the interpreter. Further arguments are for pytest.
+The first argument is the folder that keeps Wine, its drive and the interpreter. Further arguments are for pytest.
 """
 
 from __future__ import annotations
@@ -11,10 +11,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from support.node_process import NodeProcess, clean_environment
 from windows.programs import NODE_VARIABLE, PASSWORD
+from windows.wine10 import find_wine
 
 HERE = Path(__file__).parent
 PYTHON_VERSION = "3.14"
@@ -36,7 +40,7 @@ def to_windows(path: Path) -> str:
 class Wine:
     """A Windows of its own in a folder."""
 
-    def __init__(self, folder: Path, program: Path | str = "wine") -> None:
+    def __init__(self, folder: Path, program: Path) -> None:
         try:
             locale.setlocale(locale.LC_CTYPE, LOCALE)
         except locale.Error:  # Wine would allow only ASCII in file names
@@ -99,6 +103,26 @@ class Wine:
             raise SystemExit(f"make: `python -m {arguments[0]}` has failed in Wine")
 
 
+@contextmanager
+def start_wine(folder: Path) -> Iterator[Wine]:
+    """Keep Wine's services running. Started by a program of a test, they would keep that program's pipes open."""
+    loader, server = find_wine(folder / "debian")
+    wine = Wine(folder, loader)
+    Path(wine.environment["WINEPREFIX"]).mkdir(exist_ok=True)
+    log = folder / "wine.log"
+    try:
+        with log.open("w") as output:
+            start = partial(
+                subprocess.call, env=wine.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            )
+            start([server, "--persistent"])  # it may be running
+            if start([loader, "wineboot"]):
+                raise SystemExit(f"make: {loader} does not start:\n{log.read_text(errors='replace')}")
+        yield wine
+    finally:
+        subprocess.run([server, "--kill"], env=wine.environment, check=False)
+
+
 def build_pure_wheel(built: Path) -> Path:
     shutil.rmtree(built, ignore_errors=True)
     build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(built)]
@@ -108,11 +132,12 @@ def build_pure_wheel(built: Path) -> Path:
 
 
 def main(folder: str, *arguments: str) -> int:
-    wine = Wine(Path(folder).absolute())
-    wine.install(build_pure_wheel(Path(folder).absolute() / "built"), HERE / "requirements.txt")
-    with tempfile.TemporaryDirectory() as data, create_node(Path(data)) as node:
-        options = ["-c", to_windows(HERE / "windows.ini"), to_windows(HERE), *arguments]
-        return wine.run_python("-m", "pytest", *options, **{NODE_VARIABLE: node.address})
+    place = Path(folder).absolute()
+    with start_wine(place) as wine:
+        wine.install(build_pure_wheel(place / "built"), HERE / "requirements.txt")
+        with tempfile.TemporaryDirectory() as data, create_node(Path(data)) as node:
+            options = ["-c", to_windows(HERE / "windows.ini"), to_windows(HERE), *arguments]
+            return wine.run_python("-m", "pytest", *options, **{NODE_VARIABLE: node.address})
 
 
 if __name__ == "__main__":

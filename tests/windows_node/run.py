@@ -9,18 +9,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from support.node_process import NodeProcess
-from windows.wine import Wine, to_windows
+from windows.wine import Wine, start_wine, to_windows
 from windows_node.cross import build_wheel
-from windows_node.wine10 import find_wine
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 HERE = Path(__file__).parent
 TESTS = HERE.parent
@@ -36,26 +29,6 @@ IN_WINE = {
     "wire": [*_OF_CHECKOUT, *sorted({to_windows(test.parent) for test in TESTS.rglob("wire/test_*.py")})],
 }
 """The arguments of pytest for each part that runs in Wine. The others use a node in Wine from Linux."""
-
-
-@contextmanager
-def start_wine(folder: Path) -> Iterator[Wine]:
-    """Keep Wine's services running. Started by a program of a test, they would keep that program's pipes open."""
-    loader, server = find_wine(folder / "debian")
-    wine = Wine(folder, loader)
-    Path(wine.environment["WINEPREFIX"]).mkdir(exist_ok=True)
-    log = folder / "wine.log"
-    try:
-        with log.open("w") as output:
-            start = partial(
-                subprocess.call, env=wine.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output
-            )
-            start([server, "--persistent"])  # it may be running
-            if start([loader, "wineboot"]):
-                raise SystemExit(f"make: {loader} does not start:\n{log.read_text(errors='replace')}")
-        yield wine
-    finally:
-        subprocess.run([server, "--kill"], env=wine.environment, check=False)
 
 
 def run_part(wine: Wine, part: str, arguments: list[str]) -> int:

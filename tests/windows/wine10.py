@@ -1,4 +1,4 @@
-"""Finds Wine 10. Older versions cannot load extensions that are written in Rust."""
+"""Finds Wine 10. Wine 8 lacks CopyFile2, which CPython calls, and cannot load extensions that are written in Rust."""
 
 from __future__ import annotations
 
