@@ -23,6 +23,7 @@ from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options, are_agreed
 from nacos_core.migration.report import Report
+from nacos_core.migration.resource_keys import INTERNAL_GROUP
 from nacos_core.migration.source import Source, hidden_attributes
 from nacos_core.migration.state import Base, State
 
@@ -40,6 +41,7 @@ _TEMPLATE: Final = (
 )
 _OVER_TEMPLATE: Final = "it is a template on the target, which a copy would replace: `config set --no-values` does that"
 _UNCOMPARED: Final = "it is a template on the target, and stays: --finished compares it as clients get it"
+_INTERNAL_NOTE: Final = f"the group {INTERNAL_GROUP} is not copied: Nacos keeps its own state there"
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
@@ -79,6 +81,13 @@ class ConfigCopier:
         self.skipped: set[tuple[str, str, str]] = set()
         """Namespace, group and data id of configurations that are copied in another form. No data id: the group."""
 
+    def is_skipped(self, namespace: str, key: Key) -> bool:
+        """Return whether a configuration is copied in another form, or not at all."""
+        return self._is_internal(key) or not self.skipped.isdisjoint([(namespace, *key), (namespace, key[0], "")])
+
+    def _is_internal(self, key: Key) -> bool:
+        return key[0] == INTERNAL_GROUP and not (self._source.kind == "nacos-core" and self._target.is_own)
+
     async def list_target(self, namespace: str) -> dict[Key, Listed]:
         """Return all configurations that the target has in a namespace, without contents."""
         found: dict[Key, Listed] = {}
@@ -94,10 +103,12 @@ class ConfigCopier:
 
     async def copy_listed(self, namespace: str, listed: dict[Key, Listed], there: dict[Key, Listed]) -> None:
         """Copy listed configurations of the source. ``there``: those of the target."""
-        keys = [key for key in listed if self.skipped.isdisjoint([(namespace, *key), (namespace, key[0], "")])]
+        keys = [key for key in listed if not self.is_skipped(namespace, key)]
         self._progress(len(listed) - len(keys))
-        if self._ledger is not None:
-            self._ledger.seen["configurations", namespace].update(listed)
+        if internal := set(filter(self._is_internal, listed)):
+            self._report.note(_INTERNAL_NOTE)
+        if self._ledger is not None:  # an emptied Nacos has the internal ones too
+            self._ledger.seen["configurations", namespace].update(listed.keys() - internal)
 
         async def copy(at: int) -> None:
             batch = {key: listed[key] for key in keys[at : at + BATCH_COUNT]}

@@ -33,6 +33,7 @@ from nacos_core.domain.config.attributes import COLUMNS
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration import resource_tables
 from nacos_core.migration.accounts import normalize_resource
+from nacos_core.migration.resource_keys import INTERNAL_NAMESPACE
 from nacos_core.migration.resources import Found
 
 _KEY: Final = ("tenant_id", "group_id", "data_id")
@@ -191,7 +192,7 @@ class Database:
         for id in dict.fromkeys([DEFAULT_NAMESPACE, *listed, *counts, *(id for (id,) in others)]):
             name, text = listed.get(id, (id, ""))
             found.append(Namespace(id, name or id, text or "", counts.get(id, 0)))
-        return found
+        return [each for each in found if each.id != INTERNAL_NAMESPACE]
 
     async def list_configs(self, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
         """Yield the configurations of a namespace in parts."""

@@ -44,7 +44,7 @@ class Remover:
     ) -> None:
         self._source, self._target, self._ledger, self._login = source, target, ledger, login
         self._state, self._report, self._options = ledger.state, ledger.report, ledger.options
-        self._skipped = copier.skipped
+        self._copier = copier
         self._inspector = Inspector(target, ledger.state, copier.digest)
         self._removed: set[Item] = set()
         """A dry run and the lists of Nacos still show them."""
@@ -139,7 +139,7 @@ class Remover:
     def _is_implied(self, item: Item) -> bool:
         """Return whether the target has an object by itself, or as another form of a copied one."""
         if item.kind == "configurations":
-            return not self._skipped.isdisjoint([(item.namespace, *item.key), (item.namespace, item.key[0], "")])
+            return self._copier.is_skipped(item.namespace, item.pair)
         if item.kind in (RESOURCES, VERSIONS):  # Nacos has MCP servers as configurations
             return item.key[0] == "mcp" and self._source.kind != "nacos-core"
         return (item.kind, *item.key) in _EVERYWHERE or not self._is_told(item)

@@ -1,4 +1,4 @@
-"""Names of the configurations in which Nacos stores prompts, skills, agent specs and agents."""
+"""Names of the configurations in which Nacos stores prompts, skills, agent specs, agents and its own state."""
 
 import hashlib
 import re
@@ -11,6 +11,10 @@ from nacos_core.features.ai.cards import service_name
 CARDS_GROUP: Final = "agent"
 """The lists of versions until Nacos 3.2."""
 CARD_GROUP: Final = "agent-version"
+INTERNAL_GROUP: Final = "nacos_internal"
+"""Nacos 3.2 and later keep their leases and the progress of their upgrades there. A copy would overwrite those."""
+INTERNAL_NAMESPACE: Final = "_nacos_internal_"
+"""It has only that group, and only a database shows it."""
 _PREFIXES: Final = {"prompt": "prompt__", "skill": "skill_", "agentspec": "agentspec__"}
 
 

@@ -33,6 +33,8 @@ NEUTRAL_AGENT: Final = "only agents with nothing but an A2A card are supported"
 _AI: Final = "/nacos/v3/admin/ai"
 _ABSENT: Final = (20004, 50000, 50100)
 """Codes for an absent resource, MCP server and agent."""
+_BEFORE_CUTOVER: Final = "before LIFECYCLE_MANAGED cutover"
+"""Nacos 3.3 says so until it has converted its MCP servers. Its code for that also stands for other conflicts."""
 
 
 class ResourceVersion(msgspec.Struct):
@@ -238,8 +240,10 @@ class _Nacos:
 
         try:
             versions = _read_versions(await self._list("mcp/versions", mcpName=item["name"]), read)
-        except NotFound:  # its configurations are all that there is
-            return None
+        except ServerRefused as error:
+            if isinstance(error, NotFound) or _BEFORE_CUTOVER in str(error):  # its configurations are all that there is
+                return None
+            raise
         more = await get(version=versions[-1].name)
         found = Resource("mcp", item["name"], versions, more.get("labels") or {}, server_id=item["id"])
         found.scope, found.owner, found.enabled = more["scope"], more.get("owner"), more["resourceStatus"] != "disable"
