@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
 TEXT = "名称: a+b&c%20\r\npath: 'C:\\ 🙂'\n"
-both_transports = pytest.mark.parametrize("transport", ["grpc", pytest.param("http", marks=pytest.mark.without_grpc)])
+over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("3.0", "3.1")])
+both_transports = pytest.mark.parametrize("transport", ["grpc", over_http])
 
 
 def config(nacos: Nacos, *arguments: object) -> Printed:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
 pytestmark = pytest.mark.releases("2", "3")
-over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("1", "2", "3")])
+over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("1", "2", "3.0", "3.1")])
 both_transports = pytest.mark.parametrize("transport", ["grpc", over_http])
 
 

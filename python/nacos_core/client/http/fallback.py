@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unreachable
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, GrpcResponse, Session
@@ -90,8 +90,17 @@ class Fallback:
         try:
             return await self._send(send, fields, response_type)
         except (Unreachable, NotFound, msgspec.ValidationError) as error:
-            reason = "; ".join(error._reasons) if isinstance(error, Unreachable) and error._reasons else error
-            raise Unreachable(f"{session.grpc_failure}; over HTTP: {reason}") from None
+            raise Unreachable(f"{session.grpc_failure}; over HTTP: {await self._explain(error)}") from None
+
+    async def _explain(self, error: Exception) -> str:
+        """Return why a request has failed over HTTP."""
+        from nacos_core.client.http.location import is_before  # a read over gRPC does without it
+
+        if isinstance(error, NoSuchRoute):
+            server = await (self._remote or self._session.remote).admin.identify()
+            if server.startswith("Nacos 3") and not is_before(server, 3, 2):
+                return f"{server} has no v1 API for clients: make its gRPC port reachable"
+        return "; ".join(error._reasons) if isinstance(error, Unreachable) and error._reasons else str(error)
 
     async def _send_grpc[Response: GrpcResponse](
         self, type: str, fields: object, response_type: type[Response], options: Fields
