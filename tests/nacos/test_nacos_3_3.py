@@ -55,6 +55,7 @@ def fill(old):
     old.call("POST", "ai/a2a", agentName="trip 1", agentCard=json.dumps(CARD), registrationType="URL")
     for name in ("maps", "secret"):
         old.call("POST", "ai/mcp", mcpName=name, serverSpecification=describe_server(name, "1.0.0"))
+    old.call("PUT", "ai/mcp", mcpName="maps", serverSpecification=describe_server("maps", "1.1.0"), latest="true")
     draft = describe_server("maps", "2.0.0")
     old.call("POST", "ai/mcp/draft", mcpName="maps", version="2.0.0", serverSpecification=draft)
     old.call("PUT", "ai/mcp/scope", mcpName="secret", scope="PRIVATE")
@@ -67,7 +68,7 @@ def read_files(side, kind, name, version):
 
 @pytest.mark.thorough
 @pytest.mark.with_login
-def test_all_kinds_of_ai_resources_arrive(nacos, sides):
+def test_all_kinds_of_ai_resources_arrive(nacos, sides, tmp_path):
     old, new = sides
     fill(old)
     nacos.settle()
@@ -81,7 +82,7 @@ def test_all_kinds_of_ai_resources_arrive(nacos, sides):
         "pdf": {"0.0.1": "online"},
         "worker": {"0.0.1": "draft"},
         "trip 1": {"1.0.0": "online"},
-        "maps": {"1.0.0": "online", "2.0.0": "draft"},
+        "maps": {"1.0.0": "online", "1.1.0": "online", "2.0.0": "draft"},
         "secret": {"1.0.0": "online"},
     }
     assert {name for name, each in found.items() if each["scope"] == "PUBLIC"} == {"maps", "trip 1"}
@@ -93,8 +94,9 @@ def test_all_kinds_of_ai_resources_arrive(nacos, sides):
     assert json.loads(read_files(new, "agent", "trip 1", "1.0.0")["card.json"])["url"] == "http://a"
     configs = new.call("GET", "cs/config/list", groupName="", pageNo="1", pageSize="99")["pageItems"]
     assert {each["dataId"][:36] for each in configs} == {new.call("GET", "ai/mcp", mcpName="maps")["id"]}
-    for source, target in ((old, new), (new, old)):
-        report = run(source, target, "--namespace", old.namespace)
+    with_lost_state = ("--state", str(tmp_path / "new.db"))
+    for source, target, *more in ((old, new), (new, old), (old, new, *with_lost_state)):
+        report = run(source, target, "--namespace", old.namespace, *more)
         assert not named(report, "new") | named(report, "changed")
 
 

@@ -24,6 +24,7 @@ from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options, are_agreed
 from nacos_core.migration.report import Report
 from nacos_core.migration.resource_keys import INTERNAL_GROUP
+from nacos_core.migration.resources import normalize_list
 from nacos_core.migration.source import Source, hidden_attributes
 from nacos_core.migration.state import Base, State
 
@@ -187,13 +188,16 @@ class ConfigCopier:
                 plan.new.extend(await self._plan_creation(namespace, config, base))
                 continue
             digests = _Digests(self.digest(config), self.digest(present))
-            if are_agreed(digests.source, digests.target, base):
+            if are_agreed(digests.source, digests.target, base) or (base is None and self._are_alike(config, present)):
                 stamps = self._stamp(batch[config.key]), self._stamp(there.get(config.key))
                 plan.agreed[config.key] = Base.of_equal(digests.source, digests.target, base, *stamps)
                 self._note_equal(namespace, config.key, base)
             else:
                 plan.changed.extend(self._plan_change(namespace, config, present, base, digests))
         return plan
+
+    def _are_alike(self, config: Config, present: Config) -> bool:
+        return self.digest(normalize_list(config)) == self.digest(normalize_list(present))
 
     async def _plan_creation(self, namespace: str, config: Config, base: Base | None) -> list[Config]:
         """Return a configuration that the target lacks; nothing if it was removed there."""

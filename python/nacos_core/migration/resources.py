@@ -8,10 +8,11 @@ from typing import Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.client.any_server.model import Key, Remark
+from nacos_core.client.any_server.model import Config, Key, Remark
 from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS, Files
 from nacos_core.domain.ai.rules import VERSIONS_GROUP
@@ -85,6 +86,19 @@ def mcp_keys(server_id: str, version: str) -> dict[str, Key]:
     """Return the configurations of a version of an MCP server, by the paths of its files."""
     parts = {path: (group, name(server_id, version)) for path, (group, _, name) in documents.PARTS.items()}
     return {SERVER: (rules.SPECIFICATIONS_GROUP, rules.specification_data_id(server_id, version)), **parts}
+
+
+def normalize_list(config: Config) -> Config:
+    """Return the list of an MCP server's versions in one spelling, and any other configuration as it is.
+
+    A node writes that list anew when it gets the settings of the server, so a copy differs from its original.
+    """
+    if config.group == VERSIONS_GROUP:
+        with suppress(*DECODING_ERRORS):
+            fields = msgspec.json.decode(config.content, type=dict[str, object])
+            kept = {name: each for name, each in fields.items() if name not in documents.REPEATED_FIELDS}
+            return msgspec.structs.replace(config, content=msgspec.json.encode(kept, order="sorted").decode())
+    return config
 
 
 def read_tags(value: object) -> list[str]:

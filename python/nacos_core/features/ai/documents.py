@@ -36,6 +36,8 @@ PARTS: Final = {
     RESOURCES: (RESOURCES_GROUP, "resourceDescriptionRef", resources_data_id),
 }
 """The optional files with their group, the field of the specification that has their data id, and that id."""
+REPEATED_FIELDS: Final = ("versionDetail", "version")
+"""A list of versions may repeat one of its entries in these fields. They are not kept."""
 
 _NULL: Final = msgspec.Raw(b"null")
 _LISTED: Final = ("name", "protocol", "frontProtocol", "description", "repository", "enabled", "status", "capabilities")
@@ -160,7 +162,7 @@ def find_server(hub: "Hub", namespace: str, server_id: str) -> ServerRecord | No
     latest = stored.latest_published_version
     if latest not in names:
         latest = names[-1] if names else ""
-    list_fields = {name: value for name, value in fields.items() if name not in ("versionDetail", "version")}
+    list_fields = {name: value for name, value in fields.items() if name not in REPEATED_FIELDS}
     versions = tuple(stored.version_details)
     record = ServerRecord(
         namespace, id=server_id, name=stored.name, latest="", versions=versions, list_fields=list_fields
