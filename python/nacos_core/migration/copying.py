@@ -23,7 +23,7 @@ from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options, are_agreed
 from nacos_core.migration.report import Report
-from nacos_core.migration.resource_keys import INTERNAL_GROUP
+from nacos_core.migration.resource_keys import INTERNAL_GROUP, holds_version, list_covering_keys
 from nacos_core.migration.resources import normalize_list
 from nacos_core.migration.source import Source, hidden_attributes
 from nacos_core.migration.state import Base, State
@@ -43,6 +43,10 @@ _TEMPLATE: Final = (
 _OVER_TEMPLATE: Final = "it is a template on the target, which a copy would replace: `config set --no-values` does that"
 _UNCOMPARED: Final = "it is a template on the target, and stays: --finished compares it as clients get it"
 _INTERNAL_NOTE: Final = f"the group {INTERNAL_GROUP} is not copied: Nacos keeps its own state there"
+_UNREAD_NOTE: Final = (
+    "{}: configurations with files of AI resources that were not read stay behind, because every reader would see them."
+    " To get those resources, copy from the address of Nacos as an administrator, or from its whole database"
+)
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
@@ -80,14 +84,27 @@ class ConfigCopier:
         self._report, self._options, self._progress = report, options, progress
         self._hidden = source.hidden | hidden_attributes(target)
         self.skipped: set[tuple[str, str, str]] = set()
-        """Namespace, group and data id of configurations that are copied in another form. No data id: the group."""
+        """The configurations that store known AI resources: a namespace, and a key as ``resource_keys`` has them."""
+
+    def skip(self, namespace: str, keys: Iterable[Key]) -> None:
+        """Leave the configurations of an AI resource out of all copies."""
+        self.skipped.update((namespace, *key) for key in keys)
 
     def is_skipped(self, namespace: str, key: Key) -> bool:
         """Return whether a configuration is copied in another form, or not at all."""
-        return self._is_internal(key) or not self.skipped.isdisjoint([(namespace, *key), (namespace, key[0], "")])
+        return self._is_internal(key) or self._has_resource(namespace, key)
+
+    def is_protected(self, key: Key) -> bool:
+        """Return whether the target is a Nacos that needs a configuration, even if an earlier version has copied it."""
+        return not self._target.is_own and self._is_internal(key)
 
     def _is_internal(self, key: Key) -> bool:
-        return key[0] == INTERNAL_GROUP and not (self._source.kind == "nacos-core" and self._target.is_own)
+        """Return whether Nacos itself writes a configuration. Its name decides, since lists can omit resources."""
+        has_nacos = not (self._source.kind == "nacos-core" and self._target.is_own)
+        return has_nacos and (key[0] == INTERNAL_GROUP or holds_version(key))
+
+    def _has_resource(self, namespace: str, key: Key) -> bool:
+        return any((namespace, *each) in self.skipped for each in list_covering_keys(key))
 
     async def list_target(self, namespace: str) -> dict[Key, Listed]:
         """Return all configurations that the target has in a namespace, without contents."""
@@ -106,10 +123,14 @@ class ConfigCopier:
         """Copy listed configurations of the source. ``there``: those of the target."""
         keys = [key for key in listed if not self.is_skipped(namespace, key)]
         self._progress(len(listed) - len(keys))
-        if internal := set(filter(self._is_internal, listed)):
+        states = {key for key in listed if key[0] == INTERNAL_GROUP and self._is_internal(key)}
+        if states:
             self._report.note(_INTERNAL_NOTE)
-        if self._ledger is not None:  # an emptied Nacos has the internal ones too
-            self._ledger.seen["configurations", namespace].update(listed.keys() - internal)
+        is_unread = any(holds_version(key) and not self._has_resource(namespace, key) for key in listed)
+        if is_unread and self._source.kind != "nacos-core":
+            self._report.note(_UNREAD_NOTE.format(namespace))
+        if self._ledger is not None:  # an emptied Nacos has its own state too
+            self._ledger.seen["configurations", namespace].update(listed.keys() - states)
 
         async def copy(at: int) -> None:
             batch = {key: listed[key] for key in keys[at : at + BATCH_COUNT]}
@@ -313,7 +334,7 @@ class ConfigCopier:
         """
         removed = []
         for key, base in self._state.get(namespace, keys).items():
-            if (current := there.get(key)) is None:
+            if (current := there.get(key)) is None or self.is_protected(key):
                 self._state.forget(namespace, key)
                 continue
             # A list that changes while its pages are read can lack an existing configuration.

@@ -131,7 +131,7 @@ class Migration:
         self._report.note(_UNLISTED_NOTE)
 
     async def _add_remarks(self) -> None:
-        for kind, name, reason, namespace in await self._source.remarks():
+        for kind, name, reason, namespace, _ in await self._source.remarks():
             is_unwanted = self._wanted and namespace and namespace not in self._wanted
             if is_unwanted or (kind == "gray releases" and not self._with_grays):
                 continue

@@ -148,6 +148,9 @@ class Remover:
         """Remove, name or forget an object that the source lacks."""
         if (base := self._state.find(item)) is None:
             return
+        if item.kind == "configurations" and self._copier.is_protected(item.pair):
+            self._state.drop(item)
+            return
         if self._options.missing == "keep":
             self._state.drop(item)
             self._report.note(f"kept, although the source lacks it: {item.name} ({item.kind})")

@@ -65,18 +65,21 @@ class ResourceCopier:
                 resources.append(each)
             elif each.kind:
                 self._report.add(KIND, "refused", each.name, each.reason)
+                self._configs.skip(namespace, each.storage)
             else:
                 self._report.note(f"{each.name}: {each.reason}")
         for each in resources:
             for item in _items_of(namespace, each):
                 self._ledger.see(item)
-        if resources and not await self._has_registry(namespace):
+        has_registry = bool(resources) and await self._has_registry(namespace)
+        for each in resources:
+            # Without a registry, clients still read the configurations of a node, such as the latest prompts.
+            if not each.is_served and (has_registry or self._source.kind != "nacos-core"):
+                self._configs.skip(namespace, each.storage())
+        if not has_registry:
             for each in resources:
                 await self._leave_behind(namespace, each)
             resources = []
-        self._configs.skipped |= {
-            (namespace, *key) for each in resources if not each.is_served for key in each.storage()
-        }
         copies = [_Copy(self._target, namespace, each, self._report) for each in resources]
         await run_all(_Copy.look, copies)
         await self._configs.copy(namespace)

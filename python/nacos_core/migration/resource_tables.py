@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from nacos_core.client.any_server.model import Key
 from nacos_core.domain.ai.files import Files
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai.cards import CARD, SERVICE, URL
@@ -61,7 +62,7 @@ class ResourceTables:
                 else:
                     found.append(self._read(kind, name, *row))
             except UNREADABLE as error:
-                found.append(refuse(self._namespace, kind, name, error))
+                found.append(refuse(self._namespace, kind, name, error, _find_storage(kind, name, ext=row[3])))
             seen.add((kind, name))
         lone = set(self._select("SELECT type, name FROM ai_resource_version WHERE namespace_id = ?")) - seen
         found += [refuse(self._namespace, kind, name, "ai_resource lacks it") for kind, name in lone]
@@ -153,6 +154,14 @@ class ResourceTables:
         names = msgspec.convert([listed["name"], *(each["version"] for each in listed["versionDetails"])], list[str])
         versions = [ResourceVersion(each, "online", partial(load, each)) for each in names[1:]]
         return Resource("agent", names[0], versions, {"latest": listed["latestPublishedVersion"]})
+
+
+def _find_storage(kind: str, name: str, ext: str | None) -> set[Key]:
+    """Return the configurations of a resource whose row is not understood, as far as the row names them."""
+    with suppress(*UNREADABLE):
+        server_id = msgspec.json.decode(ext or "{}")["mcpId"] if kind == "mcp" else None
+        return resource_keys.list_unread_keys(kind, name, server_id)
+    return set()
 
 
 def _load_agent_spec(get: Callable[[str], str]) -> Files:

@@ -1,7 +1,7 @@
 """Resources of the AI registry as sources tell them, and how running servers are asked for them."""
 
 import hashlib
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final, TypeAlias
@@ -71,12 +71,16 @@ class Resource(msgspec.Struct):
         return self.kind == "mcp" and not is_private and self.enabled is not False
 
     def storage(self) -> set[Key]:
-        """Return the configurations that hold it on the source. An empty data id stands for a whole group."""
+        """Return the configurations that hold it on the source, as ``resource_keys`` names them."""
         versions = [each.name for each in self.versions]
         if self.kind != "mcp":
             return resource_keys.list_keys(self.kind, self.name, versions)
+        if not self.server_id:
+            return set()
+        if not self.is_served:
+            return resource_keys.list_server_keys(self.server_id)
         keys = {key for version in versions for key in mcp_keys(self.server_id, version).values()}
-        return keys | {(VERSIONS_GROUP, versions_data_id(self.server_id))} if self.server_id else set()
+        return keys | {(VERSIONS_GROUP, versions_data_id(self.server_id))}
 
 
 Found: TypeAlias = list[Resource | Remark]
@@ -113,10 +117,10 @@ def write_prompt(found: Any) -> Files:
     return prompts.write_files(found["template"], msgspec.json.encode(found.get("variables")).decode())
 
 
-def refuse(namespace: str, kind: str, name: str, reason: object) -> Remark:
+def refuse(namespace: str, kind: str, name: str, reason: object, storage: Iterable[Key] = ()) -> Remark:
     """Return the remark for a resource that cannot be copied."""
     text = str(reason) if isinstance(reason, str | ServerRefused) else f"its data is not understood: {reason!r}"
-    return Remark(KIND, f"{namespace}/{kind}/{name}", text, namespace)
+    return Remark(KIND, f"{namespace}/{kind}/{name}", text, namespace, frozenset(storage))
 
 
 async def find_resource(remote: RemoteResource) -> Any:
@@ -212,13 +216,15 @@ class _Nacos:
             try:
                 return await read(item)
             except (ServerRefused, *UNREADABLE) as error:
-                return refuse(self._namespace, kind, str(item.get(field)), error)
+                name = str(item.get(field))
+                storage = resource_keys.list_unread_keys(kind, name, item.get("id"))
+                return refuse(self._namespace, kind, name, error, storage)
 
         try:
             with suppress(NotFound):  # this release does not have the kind
                 self._found += filter(None, await run_all(load, await self._list(f"{path}/list", search="blur")))
         except ServerRefused as error:
-            self._found.append(refuse(self._namespace, kind, "*", error))
+            self._found.append(refuse(self._namespace, kind, "*", error, resource_keys.list_kind_keys(kind)))
 
     async def _note_agent(self, item: Any) -> None:
         self._agents[item["agentName"]] = item

@@ -258,6 +258,8 @@ class Remark(NamedTuple):
     reason: str
     namespace: str = ""
     """Empty if the remark concerns every run."""
+    storage: frozenset[Key] = frozenset()
+    """The configurations that hold a refused AI resource. They stay behind with it."""
 
 
 NO_CHECKER: Final = {"type": "NONE"}

@@ -1,0 +1,122 @@
+"""``nacos-core migrate`` does not copy the configurations in which Nacos stores AI resources, whatever it can read."""
+
+import pytest
+
+from migration.test_migrate import _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
+from migration.test_migrate_resources import ID, group_of, groups, insert
+from migration.test_migrate_sources import save
+from nacos_core.client.errors import ServerRefused
+from nacos_core.migration import resources
+from nacos_core.migration.copying import ConfigCopier
+from support.migration_sides import named, open_bridge, run, treat_as_nacos
+
+# ruff: noqa: F811 - the fixtures are imported
+
+PROMPT = group_of("prompt__", "hello", "1.0.0"), "content.json"
+FILES = [
+    PROMPT,
+    (group_of("skill_", "pdf", "0.0.1"), "SKILL.md"),
+    (f"agentspec__sha256.{'0a' * 32}", "manifest.json"),
+    ("agent-version", "agent__neutral__1.0.0.json"),
+]
+LOOKALIKES = [("skill_tree", "a"), ("prompt__hello", "a"), ("agent-version", "a")]
+OTHER_ID = ID.replace("0001", "0002")
+NOTE = "public: configurations with files of AI resources that were not read stay behind"
+
+
+def publish(side, *keys):
+    for group, data_id in keys:
+        side.publish(data_id, "{}", namespaceId="public", groupName=group)
+
+
+def list_keys(side):
+    found = side.call("GET", "cs/config/list", namespaceId="public", groupName="", pageNo="1", pageSize="99")
+    return {(each["groupName"], each["dataId"]) for each in found["pageItems"]}
+
+
+def tools_of(server_id, version="1"):
+    return "mcp-tools", f"{server_id}-{version}-mcp-tools.json"
+
+
+def answer(monkeypatch, lists):
+    """Let Nacos answer these lists of resources, where None is a failure. All other lists are empty."""
+
+    async def list_all(_nacos, path, **_query):
+        if (found := lists.get(path, [])) is None:
+            raise ServerRefused("the database is busy")
+        return found
+
+    monkeypatch.setattr(resources._Nacos, "_list", list_all)
+
+
+def test_files_of_resources_that_nacos_does_not_show_stay_behind(old, new, monkeypatch):
+    treat_as_nacos(monkeypatch, old.url)
+    publish(old, *FILES, *LOOKALIKES)
+    report = run(old, new)
+    assert list_keys(new) == set(LOOKALIKES)
+    assert any(each.startswith(NOTE) for each in report["notes"])
+
+
+@pytest.mark.parametrize(
+    ("lists", "refused", "copied"),
+    [
+        (
+            {
+                "mcp/list": [{"name": "maps", "id": ID}],
+                "mcp/versions": None,
+                "prompt/list": [{"promptKey": "hello", "labels": {}}],
+                "prompt/versions": None,
+            },
+            ["public/mcp/maps", "public/prompt/hello"],
+            {tools_of(OTHER_ID), ("nacos-ai-prompt", "other.json")},
+        ),
+        ({"mcp/list": None, "prompt/list": None}, ["public/mcp/*", "public/prompt/*"], set()),
+    ],
+    ids=["one", "list"],
+)
+def test_configurations_of_an_unreadable_resource_stay_behind(old, new, monkeypatch, lists, refused, copied):
+    treat_as_nacos(monkeypatch, old.url)
+    answer(monkeypatch, lists)
+    latest = [("nacos-ai-prompt", f"{each}.json") for each in ("hello", "other")]
+    publish(old, PROMPT, tools_of(ID), tools_of(OTHER_ID), *latest)
+    assert named(run(old, new, code=1), "refused") == {"AI resources": refused}
+    assert list_keys(new) == copied
+
+
+@pytest.mark.parametrize(("labels", "code"), [("{", 1), ("", 0)], ids=["unreadable", "private"])
+def test_dump_gives_no_configuration_of_a_hidden_mcp_server(node, tmp_path, labels, code):
+    server = {"id": ID, "name": "maps", "protocol": "stdio", "versionDetail": {"version": "1"}}
+    rows = [("mcp-server", f"{ID}-1-mcp-server.json", server), (*tools_of(ID, "unlisted"), {}), ("G", "plain", "1")]
+    dump = insert("config_info", "group_id, data_id, content", *rows)
+    columns = "type, name, version_info, owner, scope, ext"
+    dump += insert("ai_resource", columns, ("mcp", "maps", labels, "ann", "PRIVATE", {"mcpId": ID}))
+    dump += insert("ai_resource_version", "type, name, version, status", ("mcp", "maps", "1", "online"))
+    node.migrate(save(tmp_path, dump), code=code)
+    assert groups(node) == {"G"}
+
+
+def test_follow_copies_no_files_of_a_new_version(old, new, monkeypatch, tmp_path):
+    treat_as_nacos(monkeypatch, old.url)
+    with open_bridge(old, new, tmp_path / "state.db", "public") as bridge:
+        bridge.sync()
+        publish(old, *FILES, ("G", "plain"))
+        bridge.sync()
+    assert list_keys(new) == {("G", "plain")}
+
+
+@pytest.mark.parametrize("way", ["back", "follow"])
+def test_removal_of_copies_of_an_earlier_version_does_not_reach_nacos(old, new, monkeypatch, tmp_path, way):
+    treat_as_nacos(monkeypatch, old.url)
+    needed, state = {PROMPT, ("nacos_internal", "lease")}, tmp_path / "state.db"
+    publish(old, *needed, ("G", "plain"))
+    with monkeypatch.context() as earlier:
+        earlier.setattr(ConfigCopier, "_is_internal", lambda _copier, _key: False)
+        run(old, new, "--state", str(state))
+    for group, data_id in needed:
+        new.call("DELETE", "cs/config", namespaceId="public", groupName=group, dataId=data_id)
+    if way == "back":
+        run(new, old, "--state", str(state), "--missing", "remove")
+    else:
+        with open_bridge(old, new, state, "public") as bridge:
+            assert bridge.sync(2) == []
+    assert list_keys(old) == {*needed, ("G", "plain")}
