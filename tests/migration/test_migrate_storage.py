@@ -1,5 +1,8 @@
 """``nacos-core migrate`` does not copy the configurations in which Nacos stores AI resources, whatever it can read."""
 
+import json
+import zipfile
+
 import pytest
 
 from migration.test_migrate import _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
@@ -21,7 +24,7 @@ FILES = [
 ]
 LOOKALIKES = [("skill_tree", "a"), ("prompt__hello", "a"), ("agent-version", "a")]
 OTHER_ID = ID.replace("0001", "0002")
-NOTE = "public: configurations with files of AI resources that were not read stay behind"
+NOTE = "public: some AI resources were not read"
 
 
 def publish(side, *keys):
@@ -36,6 +39,12 @@ def list_keys(side):
 
 def tools_of(server_id, version="1"):
     return "mcp-tools", f"{server_id}-{version}-mcp-tools.json"
+
+
+def release(side, name, version):
+    specification = json.dumps({"name": name, "protocol": "stdio", "versionDetail": {"version": version}})
+    method = "POST" if version == "1" else "PUT"
+    side.call(method, "ai/mcp", namespaceId="public", mcpName=name, serverSpecification=specification)
 
 
 def answer(monkeypatch, lists):
@@ -120,3 +129,37 @@ def test_removal_of_copies_of_an_earlier_version_does_not_reach_nacos(old, new, 
         with open_bridge(old, new, state, "public") as bridge:
             assert bridge.sync(2) == []
     assert list_keys(old) == {*needed, ("G", "plain")}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("way", ["back", "follow"])
+def test_mcp_servers_of_nacos_3_3_are_neither_written_nor_removed(old, new, monkeypatch, tmp_path, way):
+    treat_as_nacos(monkeypatch, old.url)
+    state = tmp_path / "state.db"
+    for name in ("maps", "secret"):
+        release(old, name, "1")
+    run(old, new, "--state", str(state))
+    before = list_keys(old)
+    new.call("PUT", "ai/resources", namespaceId="public", resourceType="mcp", name="secret", scope="PRIVATE", owner="a")
+    release(new, "maps", "2")
+    if way == "back":
+        report = run(new, old, "--state", str(state), "--overwrite", "--missing", "remove", code=1)
+        assert len(named(report, "refused")["configurations"]) >= 4
+    else:
+        with open_bridge(old, new, state, "public") as bridge:
+            assert set(bridge.sync()) == {"refused configuration"}
+    assert list_keys(old) == before
+
+
+def test_follow_refuses_possibly_private_resources(old, new, monkeypatch, tmp_path):
+    treat_as_nacos(monkeypatch, old.url)
+    publish(old, tools_of(ID), ("nacos-ai-prompt", "hello.json"))
+    with open_bridge(old, new, tmp_path / "state.db", "public") as bridge:
+        assert bridge.sync(2) == ["refused configuration"] * 2
+    assert not list_keys(new)
+
+
+def test_archive_with_an_mcp_server_warns_that_it_is_public(node, tmp_path):
+    with zipfile.ZipFile(path := tmp_path / "export.zip", "w") as archive:
+        archive.writestr("/".join(tools_of(ID)), "{}")
+    assert any("an archive has no scopes" in each for each in node.migrate(str(path))["notes"])

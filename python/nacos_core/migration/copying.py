@@ -23,9 +23,15 @@ from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options, are_agreed
 from nacos_core.migration.report import Report
-from nacos_core.migration.resource_keys import INTERNAL_GROUP, holds_version, list_covering_keys
-from nacos_core.migration.resources import normalize_list
-from nacos_core.migration.source import Source, hidden_attributes
+from nacos_core.migration.resource_keys import (
+    GATEWAY_GROUPS,
+    INTERNAL_GROUP,
+    MCP_GROUPS,
+    holds_version,
+    list_covering_keys,
+)
+from nacos_core.migration.resources import has_mcp_lifecycle, normalize_list
+from nacos_core.migration.source import RunningServer, Source, hidden_attributes
 from nacos_core.migration.state import Base, State
 
 if TYPE_CHECKING:
@@ -44,9 +50,11 @@ _OVER_TEMPLATE: Final = "it is a template on the target, which a copy would repl
 _UNCOMPARED: Final = "it is a template on the target, and stays: --finished compares it as clients get it"
 _INTERNAL_NOTE: Final = f"the group {INTERNAL_GROUP} is not copied: Nacos keeps its own state there"
 _UNREAD_NOTE: Final = (
-    "{}: configurations with files of AI resources that were not read stay behind, because every reader would see them."
-    " To get those resources, copy from the address of Nacos as an administrator, or from its whole database"
+    "{}: some AI resources were not read. Their files stay behind, but MCP servers and the latest text of each prompt"
+    " are copied even if they are private. Copy from Nacos as an administrator, or from its whole database"
 )
+_OWNED: Final = "Nacos 3.3 and later do not take MCP servers as configurations: make this change in Nacos"
+_MAYBE_PRIVATE: Final = "it may belong to a private AI resource: the next run without --follow decides"
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
@@ -97,6 +105,16 @@ class ConfigCopier:
     def is_protected(self, key: Key) -> bool:
         """Return whether the target is a Nacos that needs a configuration, even if an earlier version has copied it."""
         return not self._target.is_own and self._is_internal(key)
+
+    async def is_owned(self, namespace: str, key: Key) -> bool:
+        """Return whether the target has rows about a configuration. A write would miss them, a removal break them."""
+        return key[0] in MCP_GROUPS and await has_mcp_lifecycle(self._target, namespace)
+
+    async def _may_be_private(self, namespace: str, key: Key) -> bool:
+        """Return whether a configuration has a scope, which ``--follow`` does not read."""
+        if not (self._options.is_following and key[0] in GATEWAY_GROUPS and isinstance(self._source, RunningServer)):
+            return False
+        return await has_mcp_lifecycle(self._source.server, namespace)
 
     def _is_internal(self, key: Key) -> bool:
         """Return whether Nacos itself writes a configuration. Its name decides, since lists can omit resources."""
@@ -214,7 +232,7 @@ class ConfigCopier:
                 plan.agreed[config.key] = Base.of_equal(digests.source, digests.target, base, *stamps)
                 self._note_equal(namespace, config.key, base)
             else:
-                plan.changed.extend(self._plan_change(namespace, config, present, base, digests))
+                plan.changed.extend(await self._plan_change(namespace, config, present, base, digests))
         return plan
 
     def _are_alike(self, config: Config, present: Config) -> bool:
@@ -224,7 +242,7 @@ class ConfigCopier:
         """Return a configuration that the target lacks; nothing if it was removed there."""
         is_removed = base is not None and (self._ledger is None or await self._ledger.was_removed(base))
         if not is_removed or self._options.overwrites:
-            return self._admit(namespace, config, None)
+            return await self._admit(namespace, config, None)
         if not self._options.is_following:
             self._refuse(namespace, config.key, REMOVED_HERE)
         return []
@@ -234,7 +252,7 @@ class ConfigCopier:
             self._ledger.notice_equal("configurations", namespace)
         self._report.add("configurations", "equal", _name(namespace, key))
 
-    def _plan_change(
+    async def _plan_change(
         self, namespace: str, config: Config, present: Config, base: Base | None, digests: _Digests
     ) -> list[Config]:
         """Return the version that replaces another one on the target; nothing if that one was changed there."""
@@ -242,18 +260,22 @@ class ConfigCopier:
         if is_target_unchanged or self._options.overwrites:
             # An attribute that the source does not tell stays as the target has it.
             kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
-            return self._admit(namespace, msgspec.structs.replace(config, **kept), present)
+            return await self._admit(namespace, msgspec.structs.replace(config, **kept), present)
         is_source_unchanged = base is not None and digests.source == base.source_digest
         if not (self._options.is_following and is_source_unchanged):
             self._refuse(namespace, config.key, _explain_difference(config, present, base))
         return []
 
-    def _admit(self, namespace: str, config: Config, present: Config | None) -> list[Config]:
-        """Return the configuration; nothing if its copy would be a template, or flatten one, without being asked."""
+    async def _admit(self, namespace: str, config: Config, present: Config | None) -> list[Config]:
+        """Return the configuration; nothing if its copy would have another meaning, or no effect."""
         if config.values and not self._options.copies_templates:
             self._refuse(namespace, config.key, _TEMPLATE)
         elif present is not None and is_from_template(present) and not config.values:
             self._refuse(namespace, config.key, _OVER_TEMPLATE)
+        elif await self.is_owned(namespace, config.key):
+            self._refuse(namespace, config.key, _OWNED)
+        elif await self._may_be_private(namespace, config.key):
+            self._refuse(namespace, config.key, _MAYBE_PRIVATE)
         else:
             return [config]
         return []
@@ -356,6 +378,8 @@ class ConfigCopier:
             return "no run is known to have copied it"
         if self.digest(config) != base.target_digest:
             return "it was changed here"
+        if await self.is_owned(namespace, config.key):
+            return "Nacos needs it for an MCP server"
         if not self._target.is_own:  # Nacos keeps the gray releases of a removed configuration
             return ""
         for gray in await load_grays(self._target, namespace, [config.key]):

@@ -12,6 +12,7 @@ from nacos_core.domain.config.attributes import COLUMNS
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
 from nacos_core.formats.content_types import type_of_name
+from nacos_core.migration.resource_keys import GATEWAY_GROUPS
 
 _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}
 _KEY: Final = ("tenant_id", "group_id", "data_id")
@@ -61,6 +62,8 @@ def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Re
         yield Row("config_info", (*_KEY, "content", "type", *_COLUMNS.values()), values)
         if each.tags:
             yield Row("config_tags_relation", (*_KEY, "tag_name"), [*key, each.tags])
+    if any(each.group in GATEWAY_GROUPS for each in unpacked.configs):
+        yield Remark("", namespace, "an archive has no scopes: its MCP servers and prompts are public after the copy")
     for group, data_id, why in unpacked.refused:
         yield Remark("configurations", f"{namespace}/{group}/{data_id}", why)
     for entry in unpacked.unrecognized:

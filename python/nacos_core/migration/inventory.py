@@ -81,7 +81,9 @@ async def _list_resources(source: Source, kind: str, namespace: str, among: Keys
         if not isinstance(each, Remark):
             key = each.kind, each.name
             found += [key] if kind == RESOURCES else [(*key, version.name) for version in each.versions]
-        elif not each.kind or each.name.endswith("/*"):
+        elif not each.kind:  # its reason speaks of the source, and this may be the target
+            raise ServerRefused("it is older or runs with --ai off")
+        elif each.name.endswith("/*"):
             raise ServerRefused(each.reason)
         else:  # it has this resource, but does not tell all of it
             named = {key: f"{namespace}/{key[0]}/{key[1]}" for key in among or ()}

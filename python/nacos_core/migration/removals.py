@@ -33,6 +33,10 @@ _EVERYWHERE: Final = {
 _SHOWN_COUNT: Final = 5
 _BY_HAND: Final = "remove it on the target, or keep it with --missing keep"
 _BY_OPTION: Final = "decide with --missing remove or --missing keep"
+_OWNED: Final = (
+    "Nacos needs it for an MCP server that is removed or private on the source"
+    " (remove that server in Nacos, or keep it with --missing keep)"
+)
 _EMPTIED: Final = "it has lost so much that it may be another server or an emptied one"
 
 
@@ -164,6 +168,8 @@ class Remover:
         dependents = [each for each in held.dependents if each not in self._removed]
         if item.kind == "services" and dependents:
             self._keep_service(item, dependents)
+        elif item.kind == "configurations" and await self._copier.is_owned(item.namespace, item.pair):
+            self._refuse(item, _OWNED)
         else:
             await self._remove_if_certain(item, base, held, dependents, is_emptied=is_emptied)
 
@@ -178,10 +184,10 @@ class Remover:
     ) -> None:
         obstacle = self._find_obstacle(item, base, held, dependents)
         doubt = self._find_doubt(base, is_emptied=is_emptied)
-        if obstacle:
-            self._refuse(item, f"the source does not have it, but {obstacle} ({_BY_HAND})")
-        elif self.gap:
+        if self.gap:
             self._refuse(item, f"the source did not show it, but was not read completely: {self.gap}")
+        elif obstacle:
+            self._refuse(item, f"the source does not have it, but {obstacle} ({_BY_HAND})")
         elif doubt and self._options.missing != "remove":
             self._state.put(item, base._replace(is_doubted=True))
             self._refuse(item, f"the source no longer has it, but {doubt} ({_BY_OPTION})")

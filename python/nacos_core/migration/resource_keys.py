@@ -18,8 +18,10 @@ INTERNAL_GROUP: Final = "nacos_internal"
 """Nacos 3.2 and later keep their leases and the progress of their upgrades there. A copy would overwrite those."""
 INTERNAL_NAMESPACE: Final = "_nacos_internal_"
 """It has only that group, and only a database shows it."""
+MCP_GROUPS: Final = (VERSIONS_GROUP, SPECIFICATIONS_GROUP, TOOLS_GROUP, RESOURCES_GROUP)
+GATEWAY_GROUPS: Final = (*MCP_GROUPS, LATEST_GROUP)
+"""Gateways read these. A node has only public resources there, and Nacos 3.3 also private ones."""
 _PREFIXES: Final = {"prompt": "prompt__", "skill": "skill_", "agentspec": "agentspec__"}
-_MCP_GROUPS: Final = (VERSIONS_GROUP, SPECIFICATIONS_GROUP, TOOLS_GROUP, RESOURCES_GROUP)
 _MCP_ID_CHARACTERS: Final = 36
 """Each data id of an MCP server begins with its UUID."""
 
@@ -39,12 +41,12 @@ def holds_version(key: Key) -> bool:
 def list_covering_keys(key: Key) -> list[Key]:
     """Return all keys that stand for a configuration."""
     group, data_id = key
-    return [key, (group, ""), *([(group, data_id[:_MCP_ID_CHARACTERS])] if group in _MCP_GROUPS else ())]
+    return [key, (group, ""), *([(group, data_id[:_MCP_ID_CHARACTERS])] if group in MCP_GROUPS else ())]
 
 
 def list_server_keys(server_id: str) -> set[Key]:
     """Return the configurations of an MCP server, also those of later versions."""
-    return {(group, server_id) for group in _MCP_GROUPS}
+    return {(group, server_id) for group in MCP_GROUPS}
 
 
 def list_unread_keys(kind: str, name: str, server_id: str | None) -> set[Key]:
@@ -56,7 +58,7 @@ def list_unread_keys(kind: str, name: str, server_id: str | None) -> set[Key]:
 
 def list_kind_keys(kind: str) -> set[Key]:
     """Return the groups with contents of a kind of resources, apart from those of ``holds_version``."""
-    return {(group, "") for group in {"mcp": _MCP_GROUPS, "prompt": (LATEST_GROUP,)}.get(kind, ())}
+    return {(group, "") for group in {"mcp": MCP_GROUPS, "prompt": (LATEST_GROUP,)}.get(kind, ())}
 
 
 def list_keys(kind: str, name: str, versions: list[str]) -> set[Key]:

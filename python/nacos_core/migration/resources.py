@@ -145,6 +145,19 @@ async def load_resources(server: AnyServer, namespace: str) -> Found:
     return await _load_own(server, namespace) if server.is_own else await _Nacos(server, namespace).load()
 
 
+async def has_mcp_lifecycle(server: AnyServer, namespace: str) -> bool:
+    """Return whether a server is a Nacos whose MCP servers are more than their configurations, as since 3.3."""
+    if server.is_own or server.version != 3:
+        return False
+    try:
+        await server.admin.request("GET", f"{_AI}/mcp/versions", {"namespaceId": namespace})
+    except NotFound:
+        return False
+    except ServerRefused:  # the route exists, and misses the name
+        pass
+    return True
+
+
 async def _load_own(server: AnyServer, namespace: str) -> Found:
     async def load(listed: Any) -> Resource | Remark:
         kind, name = listed["resourceType"], listed["name"]
@@ -187,22 +200,12 @@ class _Nacos:
         await self._add("agent", "agents", "agentName", self._note_agent)
         await self._add("agent", "a2a", "name", self._read_agent)
         self._found += [refuse(self._namespace, "agent", name, NEUTRAL_AGENT) for name in self._agents]
-        if await self._has_mcp_lifecycle():
+        if await has_mcp_lifecycle(self._server, self._namespace):
             await self._add("mcp", "mcp", "name", self._read_server)
         await self._add("prompt", "prompt", "promptKey", self._read_prompt)
         await self._add("skill", "skills", "name", partial(self._read_package, SKILL, "skillName"))
         await self._add("agentspec", "agentspecs", "name", partial(self._read_package, AGENT_SPEC, "agentSpecName"))
         return self._found
-
-    async def _has_mcp_lifecycle(self) -> bool:
-        """Return whether MCP servers are more than their configurations, as they are since Nacos 3.3."""
-        try:
-            await self._get("mcp/versions")
-        except NotFound:
-            return False
-        except ServerRefused:  # the route exists, and misses the name
-            pass
-        return True
 
     async def _get(self, path: str, **query: str) -> Any:
         return await self._server.admin.request("GET", f"{_AI}/{path}", {"namespaceId": self._namespace, **query})
