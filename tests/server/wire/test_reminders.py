@@ -233,6 +233,17 @@ def test_go_is_woken_for_listeners_that_it_lost_at_its_start(site, monkeypatch):
     assert (site.hear(client, 1), site.named()) == (["d"], []), "it is not named without a sign of a fault"
 
 
+@pytest.mark.parametrize("others", [{}, {"b": "old"}], ids=["alone", "beside-another"])
+def test_python_is_woken_for_the_listener_that_it_was_loading(site, others):
+    """It repeats the read on its new connection, and then listens only to its other configurations."""
+    (client := site.connect(PYTHON)).call("ConfigQueryRequest", phrases.config("a"))
+    if others:
+        listen(client, **others)
+    assert site.hear(client, 10) == site.named() == []
+    site.publish("a")
+    assert (site.hear(client, 1), site.named()) == (["a"], [])
+
+
 def test_new_process_that_only_reads_is_left_alone(site):
     (client := site.connect(JAVA)).call("ConfigQueryRequest", phrases.config("a"))
     site.publish("a")

@@ -35,6 +35,8 @@ RECENT_SECONDS: Final = 30.0
 _RESET_PAUSE_SECONDS: Final = 300.0
 _AWAITED_COUNT_MAX: Final = 10_000
 GO_CLIENT: Final = "Nacos-Go-Client"
+_OLD_GO_CLIENTS: Final = tuple(f"{GO_CLIENT}:v2.{minor}." for minor in range(3))
+_PYTHON_CLIENT: Final = "Nacos-Python-Client:v"
 
 
 class Habit(NamedTuple):
@@ -46,13 +48,17 @@ class Habit(NamedTuple):
     """Their own timer repairs them within this time."""
     always_forgets: bool
     """False: they forget their listeners only in a race."""
+    is_always_woken: bool = False
+    """They can lose some listeners without a sign: Go those that are added at its start, and Python those whose change
+    it is loading while it reconnects."""
 
 
 _HABITS: Final = (
-    Habit(tuple(f"{GO_CLIENT}:v2.{minor}." for minor in range(3)), "config", 310, always_forgets=True),
+    Habit(_OLD_GO_CLIENTS, "config", 310, always_forgets=True, is_always_woken=True),
     Habit(("Nacos-Rust-Client",), "config", 65, always_forgets=True),
-    Habit((GO_CLIENT, "Nacos-Java-Client", "Nacos-Python-Client:v"), "config", 310, always_forgets=False),
-    Habit(("Nacos-Python-Client:v",), "naming", 35, always_forgets=True),
+    Habit((GO_CLIENT, _PYTHON_CLIENT), "config", 310, always_forgets=False, is_always_woken=True),
+    Habit(("Nacos-Java-Client",), "config", 310, always_forgets=False),
+    Habit((_PYTHON_CLIENT,), "naming", 35, always_forgets=True),
 )
 
 
@@ -77,7 +83,7 @@ class Arrival(msgspec.Struct):
     may_be_reset: bool = False
     """Whether another connection could bring its listeners back, and it was not asked for one."""
     seems_sound: bool = False
-    """It is woken only because it is Go, which can lose the listeners that an application adds at its start."""
+    """It shows no sign of a fault, and is woken only because of ``Habit.is_always_woken``."""
 
     @property
     def namespace(self) -> str:
@@ -200,7 +206,7 @@ class Reconnections:
         else:
             is_doubtful = forgets_listeners
         del self._unjudged[arrival.connection]
-        if is_doubtful or arrival.is_go:
+        if is_doubtful or arrival.habit.is_always_woken:
             arrival.needs_namespace, arrival.seems_sound = is_doubtful and forgets_listeners, not is_doubtful
             self._doubtful[arrival.connection] = arrival
 
@@ -237,7 +243,7 @@ class Reconnections:
         listened = self._list_listened(arrival)
         if not arrival.habit.always_forgets and self._proves_complete(listened, arrival):
             arrival.seems_sound = True
-        if arrival.seems_sound and not arrival.is_go:
+        if arrival.seems_sound and not arrival.habit.is_always_woken:
             self.drop_connection(arrival.connection)
             return 0
         keys = self._take_changes(arrival, count_max)
