@@ -6,7 +6,7 @@ import json
 import shlex
 import threading
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self
 
@@ -104,10 +104,14 @@ class Applications:
         """Wait until each application has written again and heard of it. Return what happened since the last call."""
         now = time.time_ns()
 
-        def have_all_recovered() -> bool:
-            return all(int(self._heard.get(name, 0)) > now for name in PROGRAMS)
+        def list_silent() -> list[str]:
+            return [name for name in PROGRAMS if int(self._heard.get(name, 0)) <= now]
 
-        self._release.wait(have_all_recovered, "a notification for each application", 3 * PATIENCE_S)
+        try:
+            self._release.wait(lambda: not list_silent(), "a notification for each application", 3 * PATIENCE_S)
+        except AssertionError as error:
+            error.add_note("\n".join([f"none for {list_silent()}; the last failures:", *self.observed.failures[-10:]]))
+            raise
         taken, self.observed = self.observed, Observations()
         return taken
 
@@ -143,6 +147,8 @@ class Applications:
                 pauses[name] = max(pauses[name], time.monotonic() - first_attempt)
                 first_attempt = None
                 self._expect(name, content, "get", data_id=name)
+                if name == "python-3":
+                    self._check_listening(name, content)
             listed = self._call(name, "instances", service=SERVICE)
             if not isinstance(listed, ClientError):
                 self._check_list(f"a query of {name}", listed)
@@ -151,6 +157,13 @@ class Applications:
                     self._check_list(f"a push to {name}", event["instances"])
                 elif event["event"] == "config" and event["content"]:
                     self._heard[name] = event["content"]
+
+    def _check_listening(self, name: str, content: str) -> None:
+        """Count it as a failure if the client proves that it listens no more. No server can mend that fault of it."""
+        with suppress(ClientError):
+            if self._clients[name].call("has_cancelled_listening"):
+                self.observed.failures.append(f"{time.strftime('%X')} {name} has cancelled its own listening")
+                self._heard[name] = content  # `take` would wait in vain
 
     def _expect(self, name: str, expected: object, op: str, **fields: str) -> bool:
         result = self._call(name, op, **fields)

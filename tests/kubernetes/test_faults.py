@@ -83,6 +83,7 @@ def test_member_among_silent_ones_never_says_no_instances(release, request):
         release.settle()
         # The pause was longer than the grace period of instances, so their clients must first register again.
         release.wait(lambda: not applications.take().short_lists, "complete lists", 120)
+        print(applications.take())
 
 
 def test_last_member_serves_its_data_when_the_others_are_gone_for_good(release):

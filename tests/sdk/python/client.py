@@ -116,6 +116,10 @@ class Program:
         await self.config.add_listener(data_id, group, changed)
         return True
 
+    async def has_cancelled_listening(self) -> bool:
+        """Return whether the SDK has ended its own task for all listeners, by closing a connection during its call."""
+        return self.config.grpc_client_proxy.listen_task.cancelled()
+
     async def unlisten(self, data_id: str, group: str) -> bool:
         await self.config.remove_listener(data_id, group, self.callbacks[data_id, group])
         return True
