@@ -10,6 +10,7 @@ import pytest
 import nacos_core
 from nacos_core.client.connection import Connection
 from nacos_core.consensus.raft.pending_writes import PendingWrites
+from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.server.receipts import Receipts
 from support import stopped
 from support.commands import record_urls
@@ -151,6 +152,27 @@ def test_only_a_request_that_asks_gets_a_receipt(server):
     receipt = publish("a: 1", {"Nacos-Receipt": "0"})["change"]
     assert (receipt["id"], receipt["state"]) == ("change-2", "done")
     assert "has not ended within 0 s" in receipt["warnings"][0]
+    assert receipt["overdue"] == {"type": "yaml", "warning": receipt["warnings"][0]}
+    assert "overdue" not in publish("a: 2", {"Nacos-Receipt": f"{PATIENCE_S * 1000:.0f}"})["change"]
+
+
+@pytest.mark.parametrize("kind", ["formal", "gray"])
+@pytest.mark.parametrize("content", ["a: 1", BROKEN])
+def test_client_checks_the_syntax_if_the_server_is_too_busy(server, monkeypatch, kind, content):
+    def publish(data_id):
+        with server.client(namespace="Public", request_timeout_seconds=PATIENCE_S) as typo:
+            if kind == "formal":
+                return typo.config.set(data_id, content).warnings
+            typo.config.set(data_id, "a: 0")
+            return typo.gray.start(data_id, content, percent=5).warnings
+
+    in_time = [each.replace("a.yaml", "b.yaml") for each in publish("a.yaml")]
+    assert any("not valid yaml" in each for each in in_time) == (content == BROKEN)
+    assert any("is public meant" in each for each in in_time)
+
+    inspect = ContentValidator.inspect
+    monkeypatch.setattr(ContentValidator, "inspect", lambda self, subject, seconds: inspect(self, subject, 0))
+    assert list(publish("b.yaml")) == in_time
 
 
 def test_receipt_confirms_no_guess_to_a_user_who_may_only_write():

@@ -10,9 +10,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 from weakref import WeakValueDictionary
 
+from msgspec import UNSET
+
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.names import RECEIPT_HEADER
-from nacos_core.results.receipts import Receipt
+from nacos_core.results.receipts import OverdueCheck, Receipt
 
 if TYPE_CHECKING:
     from nacos_core.common.meetings import Meeting
@@ -43,13 +45,14 @@ class Draft:
         self.changes: dict[str, str] = {}
         """The state by the id of a change. The empty id stands for an effect that cannot be named."""
         self.meetings: list[Meeting] = []
+        self.overdue: OverdueCheck | None = None
 
     def build(self, warnings: list[str]) -> Receipt:
         """Return the receipt."""
         id, state = "", "done" if self.changes else "unchanged"
         if len(self.changes) == 1:
             ((id, state),) = self.changes.items()
-        return Receipt(id, state, shorten(warnings), meetings=self.meetings)
+        return Receipt(id, state, shorten(warnings), meetings=self.meetings, overdue=self.overdue or UNSET)
 
 
 def shorten(warnings: list[str]) -> list[str]:

@@ -1,4 +1,4 @@
-"""Warnings that take requests of their own: about gaps in lists, and about writes whose receipt lacks them.
+"""Warnings that take requests or checks of their own: about gaps in lists, and about writes whose receipt lacks them.
 
 No call depends on these requests, and Nacos lacks their routes. So their errors are ignored.
 """
@@ -62,6 +62,21 @@ async def warn_of_releases(remote: Remote, key: dict[str, str]) -> None:
     with suppress(NacosCoreError, KeyError, TypeError):
         for each in await _quiet(remote).send("GET", "/nacos/v3/admin/cs/config/gray/list", **key):
             warn(warnings.describe_release(each["grayName"]))
+
+
+async def check_syntax(data_id: str, type: str, content: str) -> list[str]:
+    """Return the warning about the syntax of a published content, if it needs one."""
+    from nacos_core.client.administration.folders import validation  # it takes long to import
+
+    return warnings.describe_syntax(data_id, type, *await validation.check_syntax(type, content))
+
+
+async def check_if_overdue(remote: Remote, data_id: str, content: str) -> None:
+    """Check a content in place of a server that was too busy, and put the verdict into its receipt."""
+    for receipt in remote.receipts[-1:]:
+        if overdue := receipt.overdue:
+            others = [each for each in receipt.warnings if each != overdue.warning]
+            receipt.warnings = await check_syntax(data_id, overdue.type, content) + others
 
 
 def describe_hidden(users: Iterable[ValueUser]) -> list[str]:

@@ -126,6 +126,7 @@ class GrayReleases:
         await _write(remote, "POST", "", key, **form)
         if values is None and not remote.receipts:  # a receipt would have this warning
             await effects.warn_if_unfilled(remote, key, content, rule.name)
+        await effects.check_if_overdue(remote, data_id, content)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         is_new = all(each.release.gray_name != rule.name for each in releases)
         return remote.conclude(ChangedRelease(rule.name, md5, is_new))

@@ -135,6 +135,7 @@ class OneConfig:
         warn(*losses)
         if not remote.receipts:
             await self._find_warnings(wanted, sent.type)
+        await effects.check_if_overdue(remote, self._data_id, wanted.content)
         return remote.conclude(md5)
 
     async def _keep_attributes(self, wanted: Publication) -> tuple[Publication, list[str]]:
@@ -162,7 +163,8 @@ class OneConfig:
             await effects.warn_if_unfilled(self._remote, self._key, wanted.content)
         await effects.warn_of_releases(self._remote, self._key)
         if not (wanted.encrypted_data_key or find_reference(wanted.content)):
-            await self._warn_of_syntax(wanted.content, wanted.type or format_of(self._data_id, type or DEFAULT_TYPE))
+            type = wanted.type or format_of(self._data_id, type or DEFAULT_TYPE)
+            warn(*await effects.check_syntax(self._data_id, type, wanted.content))
 
     async def _warn_if_unenforced(self, wanted: Publication) -> None:
         try:
@@ -171,11 +173,6 @@ class OneConfig:
         except NacosCoreError as error:  # the publication has succeeded
             if wanted.schema:
                 warn(f"cannot tell whether the server enforces the schema: {error}")
-
-    async def _warn_of_syntax(self, content: str, type: str) -> None:
-        from nacos_core.client.administration.folders.validation import check_syntax  # it takes long to import
-
-        warn(*warnings.describe_syntax(self._data_id, type, *await check_syntax(type, content)))
 
     async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
         if wanted.create_only and wanted.cas_md5:

@@ -13,6 +13,7 @@ from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced
+from nacos_core.results.receipts import OverdueCheck
 from nacos_core.server.authorization import may_enter, may_view
 
 if TYPE_CHECKING:
@@ -57,8 +58,12 @@ async def _warn_of_content(
     if len(new.content) > TYPES[type]:
         return warnings.describe_syntax(edit.data_id, type, ValidationResult.UNKNOWN, "it is too long")
     subject = Subject(*edit.key, type=type, schema="", content=new.content, sets_schema=False)
-    verdict, why = await context.own(ContentValidator).inspect(subject, draft.wait_seconds)
-    return warnings.describe_syntax(edit.data_id, type, verdict, why)
+    if result := await context.own(ContentValidator).inspect(subject, draft.wait_seconds):
+        return warnings.describe_syntax(edit.data_id, type, *result)
+    why = f"the check has not ended within {draft.wait_seconds:g} s"
+    (warning,) = warnings.describe_syntax(edit.data_id, type, ValidationResult.UNKNOWN, why)
+    draft.overdue = OverdueCheck(type, warning)
+    return [warning]
 
 
 def _warn_of_namespace(context: "Context", draft: "Draft", namespace: str) -> Iterator[str]:

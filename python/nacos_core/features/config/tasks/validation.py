@@ -168,10 +168,10 @@ class ContentValidator:
             filler = find_filler(write.command, self._state)
             yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
 
-    async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str]:
-        """Return the verdict on a content that is published already, or ``UNKNOWN`` after ``seconds``."""
+    async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str] | None:
+        """Return the verdict on a content that is published already, or None after ``seconds``."""
         waiting = [subject]
-        result = ValidationResult.UNKNOWN, f"the check has not ended within {seconds:g} s"
+        result: tuple[ValidationResult, str] | None = None
 
         async def check(process: SchemaProcess) -> None:
             nonlocal result
