@@ -62,11 +62,14 @@ class Observations:
     short_lists: list[str] = field(default_factory=list)
     longest_pause_s: dict[str, float] = field(default_factory=lambda: dict.fromkeys(PROGRAMS, 0.0))
     """For each application, the longest time from an attempt to write until a write succeeded."""
+    excused: set[str] = field(default_factory=set)
+    """The applications that were not expected to hear of their writes."""
 
     def __str__(self) -> str:
         pauses = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in self.longest_pause_s.items())
         counts = f"{self.requests} requests, {len(self.failures)} failed, {len(self.short_lists)} short lists"
-        return "\n".join([f"{counts}; writes paused: {pauses}", *self.failures[:10], *self.short_lists[:10]])
+        excuses = [f"excused: {name} has cancelled its own listening" for name in sorted(self.excused)]
+        return "\n".join([f"{counts}; writes paused: {pauses}", *excuses, *self.failures[:10], *self.short_lists[:10]])
 
 
 def start_pod(release: Release) -> None:
@@ -163,6 +166,7 @@ class Applications:
         with suppress(ClientError):
             if self._clients[name].call("has_cancelled_listening"):
                 self.observed.failures.append(f"{time.strftime('%X')} {name} has cancelled its own listening")
+                self.observed.excused.add(name)
                 self._heard[name] = content  # `take` would wait in vain
 
     def _expect(self, name: str, expected: object, op: str, **fields: str) -> bool:
