@@ -24,6 +24,11 @@ def tomorrow():
     return datetime.now(UTC) + timedelta(days=1)
 
 
+def make_busy(monkeypatch):
+    inspect = ContentValidator.inspect
+    monkeypatch.setattr(ContentValidator, "inspect", lambda self, subject, seconds: inspect(self, subject, 0))
+
+
 @pytest.fixture
 def server():
     with stopped.server() as running:
@@ -170,9 +175,33 @@ def test_client_checks_the_syntax_if_the_server_is_too_busy(server, monkeypatch,
     assert any("not valid yaml" in each for each in in_time) == (content == BROKEN)
     assert any("is public meant" in each for each in in_time)
 
-    inspect = ContentValidator.inspect
-    monkeypatch.setattr(ContentValidator, "inspect", lambda self, subject, seconds: inspect(self, subject, 0))
+    make_busy(monkeypatch)
     assert list(publish("b.yaml")) == in_time
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_template_gets_a_warning_for_its_syntax(client, monkeypatch, is_busy):
+    if is_busy:
+        make_busy(monkeypatch)
+    client.values.set("port", "80")
+    assert client.config.set("a.json", '{"a": ${{ port }}, "b": "${{ port }}"}', values=True).warnings == ()
+    (warning,) = client.config.set("a.json", '{"a": ${{ port }},}').warnings
+    assert warning.startswith("published, but a.json is not valid json")
+
+
+@pytest.mark.parametrize("kind", ["formal", "gray"])
+def test_write_that_waits_gets_a_warning_for_its_syntax(client, kind):
+    def submit(data_id, content, **terms):
+        client.config.set(data_id, "{}", type="json")
+        if kind == "formal":
+            change = client.config.set(data_id, content, at=tomorrow(), **terms)
+        else:
+            change = client.gray.start(data_id, content, percent=5, at=tomorrow(), **terms)
+        assert change.state == "scheduled"
+        return [each.partition(":")[0] for each in change.warnings]
+
+    assert submit("a", "{") == ["submitted, but a is not valid json"]
+    assert submit("b", "[]") == submit("c", "{", type="text") == submit("d", "{", encrypted_data_key="key") == []
 
 
 def test_receipt_confirms_no_guess_to_a_user_who_may_only_write():

@@ -3,16 +3,19 @@
 No call depends on these requests, and Nacos lacks their routes. So their errors are ignored.
 """
 
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager, suppress
 from datetime import datetime
 from typing import Final
 
 from nacos_core.client.administration.notes import format_time, respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
+from nacos_core.client.administration.terms import SUBMITTED
+from nacos_core.client.errors import ServerRefused
 from nacos_core.domain.config import warnings
 from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import NacosCoreError
+from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
 from nacos_core.results.changes import ChangePage, ChangeRow
 from nacos_core.results.values import ValueUser
 
@@ -64,19 +67,38 @@ async def warn_of_releases(remote: Remote, key: dict[str, str]) -> None:
             warn(warnings.describe_release(each["grayName"]))
 
 
-async def check_syntax(data_id: str, type: str, content: str) -> list[str]:
-    """Return the warning about the syntax of a published content, if it needs one."""
+async def check_syntax(data_id: str, type: str, content: str, *, outcome: str = "published") -> list[str]:
+    """Return the warning about the syntax of a content or a template, if it needs one."""
     from nacos_core.client.administration.folders import validation  # it takes long to import
+    from nacos_core.formats.references import number_references
 
-    return warnings.describe_syntax(data_id, type, *await validation.check_syntax(type, content))
+    verdict, why = await validation.check_syntax(type, number_references(content))
+    return warnings.describe_syntax(data_id, type, verdict, why, outcome=outcome)
 
 
-async def check_if_overdue(remote: Remote, data_id: str, content: str) -> None:
-    """Check a content in place of a server that was too busy, and put the verdict into its receipt."""
+@asynccontextmanager
+async def checking_syntax(
+    remote: Remote, key: dict[str, str], content: str, type: str | None, *, is_encrypted: bool
+) -> AsyncIterator[None]:
+    """Check the content that the block publishes, if the server has not: it was too busy, or the write waits."""
+    data_id = key["dataId"]
+    try:
+        yield
+    except ServerRefused as error:
+        if error.code == SUBMITTED and not is_encrypted:
+            type = type or format_of(data_id, await _read_type(remote, key))
+            warn(*await check_syntax(data_id, type, content, outcome="submitted"))
+        raise
     for receipt in remote.receipts[-1:]:
         if overdue := receipt.overdue:
             others = [each for each in receipt.warnings if each != overdue.warning]
             receipt.warnings = await check_syntax(data_id, overdue.type, content) + others
+
+
+async def _read_type(remote: Remote, key: dict[str, str]) -> str:
+    with suppress(NacosCoreError, KeyError, TypeError):
+        return str((await _quiet(remote).send("GET", "/nacos/v3/admin/cs/config", **key))["type"])
+    return DEFAULT_TYPE
 
 
 def describe_hidden(users: Iterable[ValueUser]) -> list[str]:

@@ -123,10 +123,10 @@ class GrayReleases:
         else:
             type = known_type(type) if type else ""
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
-        await _write(remote, "POST", "", key, **form)
+        async with effects.checking_syntax(remote, key, content, type, is_encrypted=bool(encrypted_data_key)):
+            await _write(remote, "POST", "", key, **form)
         if values is None and not remote.receipts:  # a receipt would have this warning
             await effects.warn_if_unfilled(remote, key, content, rule.name)
-        await effects.check_if_overdue(remote, data_id, content)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         is_new = all(each.release.gray_name != rule.name for each in releases)
         return remote.conclude(ChangedRelease(rule.name, md5, is_new))

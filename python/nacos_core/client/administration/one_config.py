@@ -131,11 +131,12 @@ class OneConfig:
         is_nacos = not remote.review and await self._plain._requests.is_nacos()
         sent, losses = await self._keep_attributes(wanted) if is_nacos else (wanted, [])
         version = msgspec.structs.asdict(sent)
-        md5 = await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
+        is_encrypted = bool(wanted.encrypted_data_key)
+        async with effects.checking_syntax(remote, self._key, wanted.content, wanted.type, is_encrypted=is_encrypted):
+            md5 = await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
         warn(*losses)
         if not remote.receipts:
             await self._find_warnings(wanted, sent.type)
-        await effects.check_if_overdue(remote, self._data_id, wanted.content)
         return remote.conclude(md5)
 
     async def _keep_attributes(self, wanted: Publication) -> tuple[Publication, list[str]]:

@@ -23,9 +23,9 @@ def describe_unenforced(data_id: str, why: str) -> str:
     return f"the schema of {data_id} is stored, but not enforced: {why}"
 
 
-def describe_syntax(data_id: str, type: str, verdict: str, why: str) -> list[str]:
+def describe_syntax(data_id: str, type: str, verdict: str, why: str, *, outcome: str = "published") -> list[str]:
     """Return the warning for a ``ValidationResult``, if it needs one."""
     if verdict == "fits":
         return []
     problem = "is not valid" if verdict == "type" else "was not checked as"
-    return [f"published, but {data_id} {problem} {type}: {why}"]
+    return [f"{outcome}, but {data_id} {problem} {type}: {why}"]

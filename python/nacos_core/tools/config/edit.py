@@ -211,12 +211,12 @@ class _Draft:
         import anyio
 
         from nacos_core.client.administration.folders.validation import find_syntax_error
-        from nacos_core.formats.references import REFERENCE
+        from nacos_core.formats.references import number_references
 
         if not text.strip():
             raise ConfigRefused("the text is blank, which servers refuse")
-        if self.current and self.current.values:  # a number is valid wherever a value may stand
-            text = REFERENCE.sub(lambda found: str(1 + found.start()).ljust(len(found[0]), "0"), text)
+        if self.current and self.current.values:
+            text = number_references(text)
         if not is_forced and (why := anyio.run(find_syntax_error, self._format, text)):
             raise ConfigRefused(f"the text is not valid {self._format}: {why}")
 

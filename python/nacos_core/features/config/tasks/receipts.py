@@ -12,6 +12,7 @@ from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.formats.content_types import format_of
+from nacos_core.formats.references import number_references
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced
 from nacos_core.results.receipts import OverdueCheck
 from nacos_core.server.authorization import may_enter, may_view
@@ -48,16 +49,17 @@ def _warn_of_schema(
 async def _warn_of_content(
     context: "Context", draft: "Draft", edit: ConfigEdit, new: NewVersion, sent: Mapping[str, str | None]
 ) -> list[str]:
-    if new.encrypted_data_key or new.is_template:
+    if new.encrypted_data_key:
         return []
-    if reference := find_reference(new.content.decode()):
+    if not new.is_template and (reference := find_reference(new.content.decode())):
         return [warnings.describe_unfilled(reference)] if sent.get("values") is None else []
     type = new.type if sent.get("type") else format_of(edit.data_id, new.type)
     if type not in TYPES:
         return []
     if len(new.content) > TYPES[type]:
         return warnings.describe_syntax(edit.data_id, type, ValidationResult.UNKNOWN, "it is too long")
-    subject = Subject(*edit.key, type=type, schema="", content=new.content, sets_schema=False)
+    content = number_references(new.content.decode()).encode() if new.is_template else new.content
+    subject = Subject(*edit.key, type=type, schema="", content=content, sets_schema=False)
     if result := await context.own(ContentValidator).inspect(subject, draft.wait_seconds):
         return warnings.describe_syntax(edit.data_id, type, *result)
     why = f"the check has not ended within {draft.wait_seconds:g} s"
