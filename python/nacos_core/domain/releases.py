@@ -9,7 +9,7 @@ A command that needs no further gate states its ``min_version`` itself. docs/ref
 
 from typing import Final
 
-RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")
+RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
 # 0.2.0
@@ -89,3 +89,5 @@ OVERLAP_VERSION: Final = 7
 """Log, snapshots: a user may have two passwords, and the cluster two signing keys."""
 SECRET_NOTES_VERSION: Final = 7
 """Protocol: members keep the key of the digests when the secret changes. Earlier ones always derive it anew."""
+
+# 0.8.0
