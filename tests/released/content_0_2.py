@@ -125,13 +125,17 @@ def record(
         with node:  # restart, so that the node reads its data folder
             recorded = {"now_ms": int(time.time() * 1000)} | read(node.port)
             _back_up(node, folder / "plain.backup")
-        _pack(node, folder / "plain.tar.xz")
+        pack(node, folder / "plain.tar.xz")
         node.arguments += ["--data-key-file", str(shutil.copy(key, place))]
         with node:
             login = ["--username", "nacos", "--password", ADMINISTRATOR_PASSWORD]
             subprocess.run([command, "key", "status", "--server", node.address, *login], check=True)
             _back_up(node, folder / "encrypted.backup")
-        _pack(node, folder / "encrypted.tar.xz")
+        pack(node, folder / "encrypted.tar.xz")
+    save_found(recorded, folder)
+
+
+def save_found(recorded: dict[str, Any], folder: Path) -> None:
     lines = [f"{json.dumps(name)}: {json.dumps(each, ensure_ascii=False)}" for name, each in recorded.items()]
     (folder / "found.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
@@ -141,7 +145,7 @@ def _back_up(node: NodeProcess, file: Path) -> None:
     file.write_bytes(call_http(node.port, "GET", f"{ADMIN}/core/backup", login).content)
 
 
-def _pack(node: NodeProcess, file: Path) -> None:
+def pack(node: NodeProcess, file: Path) -> None:
     with tarfile.open(file, "w:xz") as archive:
         archive.add(node.data, "data", filter=content._anonymous)
 

@@ -53,7 +53,9 @@ def gone() -> set[str]:
     found = set()
     for page in PAGES:
         path = f"docs/reference/{page}.md"
-        released = list_shown(page, subprocess.check_output(["git", "show", f"{LAST_COMMIT}:{path}"], cwd=ROOT).decode())
+        released = list_shown(
+            page, subprocess.check_output(["git", "show", f"{LAST_COMMIT}:{path}"], cwd=ROOT).decode()
+        )
         assert released, f"{path} has a form that this test cannot read"
         found |= released - list_shown(page, (ROOT / path).read_text("utf-8"))
     return found

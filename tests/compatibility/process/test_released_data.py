@@ -20,7 +20,7 @@ from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6
+from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6, content_0_7
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
@@ -30,7 +30,16 @@ READERS = {
     "0.4.0": content_0_4.read,
     "0.5.0": content_0_5.read,
     "0.6.0": content_0_6.read,
+    "0.7.0": content_0_7.read,
+    "0.7.0/new": content_0_7.read_new,
+    "0.7.0/unfinished": content_0_7.read_unfinished,
 }
+RECORDINGS = [
+    (release, name)
+    for release in READERS
+    for name in ("plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup")
+    if name.startswith("plain") or "/" not in release
+]
 CACHED_SCRYPT = functools.cache(hashlib.scrypt)
 
 
@@ -64,8 +73,7 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
-@pytest.mark.parametrize("release", READERS)
+@pytest.mark.parametrize(("release", "name"), RECORDINGS)
 async def test_folders_and_backups_of_a_release_open_whole(
     release: str, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -83,7 +91,7 @@ async def test_folders_and_backups_of_a_release_open_whole(
             restore(BackupContent(file, keyring and keyring.keys).snapshot, data, os.urandom, keyring=keyring)
     else:
         content.unpack(folder / name, tmp_path)
-    settings = Settings(port=0, data=data, auth=True, data_key_file=key_file)
+    settings = Settings(port=0, data=data, auth=release != "0.7.0/new", data_key_file=key_file)
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
         found = await trio.to_thread.run_sync(READERS[release], node.http_port)
     assert content.differences(recorded, found) == []
