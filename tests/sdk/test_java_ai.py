@@ -10,6 +10,7 @@ import contextlib
 import io
 import itertools
 import json
+import re
 import time
 import zipfile
 from typing import TYPE_CHECKING, Any
@@ -60,8 +61,11 @@ class Registry:
     def service(self, at: int = -1, **properties: str) -> JavaObject:
         factory = JavaObject(self.jvms["client"], f"{NACOS}.api.ai.AiFactory")
         self.services.append(factory.object_of("createAiService", self.site.properties(at, **QUICK | properties)))
-        with contextlib.suppress(ClientError):  # the client can cancel its first call for agents, as the manual says
+        try:  # the client can cancel its first call for agents, as the manual says
             self.services[-1].object_of("agent").getAgentCard("absent")
+        except ClientError as error:
+            if not re.search("not found|cancelled by lifecycle change", str(error)):
+                raise
         return self.services[-1]
 
     def client(self, part: str, at: int = -1, **properties: str) -> JavaObject:

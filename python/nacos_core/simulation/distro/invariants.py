@@ -238,9 +238,8 @@ class Invariants:
             return live.since
         good_since = self._cluster.network.good_since(process, live.process)
         profile = self._cluster.network.links.profile
-        routed_since = max(good_since + REROUTE_SECONDS, process.served_at or 0.0)
-        if routed_since <= live.since and live.process.machine.is_serving:
-            return live.since + PROMPT_SECONDS + profile.delay_max_seconds
+        if max(good_since, process.served_at or 0.0) <= live.since and live.process.machine.is_serving:
+            return max(live.since, good_since + REROUTE_SECONDS) + PROMPT_SECONDS + profile.delay_max_seconds
         if self._timeline.now > self._cluster.lossy_until + LOSS_SECONDS:
             # Another fault may break the detour that the nodes use, even if an older path remains.
             joined_since = max(self._cluster.reach.joined_since(process, live.process), self._cluster.disturbed_at)
