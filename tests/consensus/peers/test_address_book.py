@@ -32,17 +32,16 @@ IP = "10.0.0.7"
 class Routed(MemoryNetwork):
     """A network in which some hosts lead to other ones, or to no machine at all (None)."""
 
-    def __init__(self, routes: dict[str, str | None], *, has_declined_tls: bool = False) -> None:
+    def __init__(self, routes: dict[str, str | None]) -> None:
         super().__init__()
         self.routes = routes
-        self._has_declined_tls = has_declined_tls
 
     async def dial(self, address: PeerAddress) -> Connection:
         host = self.routes.get(address.host, address.host)
         if host is None:
             await trio.sleep_forever()
         connection = await super().dial(address._replace(host=host))
-        return connection._replace(remote=str(address), has_declined_tls=self._has_declined_tls)
+        return connection._replace(remote=str(address))
 
 
 def test_book_keeps_two_addresses_of_a_limited_number_of_names() -> None:
@@ -89,15 +88,6 @@ async def test_former_address_of_another_node_is_not_used(holder: str) -> None:
         assert a.events == []
         del network.routes["b"]
         await connected(a, b)
-
-
-async def test_former_address_cannot_turn_encryption_off() -> None:
-    network = Routed({"b": "nobody", IP: "b"}, has_declined_tls=True)
-    a, b = PeerNode(network, "a"), PeerNode(network, "b")
-    a.peers.book.note("b", IP)
-    async with b.running():
-        with pytest.raises(PeerUnreachable):
-            await a.peers.call(b.address, Question("which"))
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,6 @@ from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING
 
 import pytest
-import trio
 
 from nacos_core.consensus.peers.encryption import EncryptedNetwork
 from nacos_core.consensus.peers.secrets import Secrets
@@ -61,13 +60,6 @@ async def test_members_encrypt_everything() -> None:
     assert SECRET_TEXT not in network.bytes
 
 
-@pytest.mark.parametrize("new", ["a", "b"])
-async def test_members_understand_versions_without_encryption(new: str) -> None:
-    network = Wiretap()
-    await exchange(*(PeerNode(encrypted(network) if name == new else network, name) for name in "ab"))
-    assert SECRET_TEXT in network.bytes
-
-
 async def test_connections_within_one_machine_stay_plain_unless_required() -> None:
     for is_required in (False, True):
         network = Wiretap(is_local=True)
@@ -77,7 +69,7 @@ async def test_connections_within_one_machine_stay_plain_unless_required() -> No
 
 def networks() -> Iterable[tuple[str, object, object, str]]:
     for network in (MemoryNetwork(is_local=False),):
-        strict = encrypted(network, is_required=True)
+        strict = encrypted(network)
         yield "other secret", encrypted(network, secret=b"another secret of tests"), strict, "secret differs"
         yield "other side is plain", strict, network, "does not encrypt"
 
@@ -92,27 +84,12 @@ async def test_refusals_name_their_reason(caplog: pytest.LogCaptureFixture) -> N
     assert "the cluster secret differs" in caplog.text
 
 
-async def test_plain_member_is_refused_if_encryption_is_required(caplog: pytest.LogCaptureFixture) -> None:
-    network = MemoryNetwork(is_local=False)
+@pytest.mark.parametrize("is_local", [False, True], ids=["another machine", "one machine, required"])
+async def test_plain_member_is_refused(caplog: pytest.LogCaptureFixture, is_local: bool) -> None:
+    network = MemoryNetwork(is_local=is_local)
     async with AsyncExitStack() as stack:
-        other = PeerNode(encrypted(network, is_required=True), "b")
+        other = PeerNode(encrypted(network, is_required=is_local), "b")
         await start(stack, other)
         with pytest.raises(Exception, match="closed"):
             await PeerNode(network, "a").peers.call(other.address, Question("hello"))
     assert "accepts only encrypted connections" in caplog.text
-
-
-async def test_member_that_has_encrypted_must_go_on() -> None:
-    network = MemoryNetwork(is_local=False)
-    new = encrypted(network)
-    async with AsyncExitStack() as stack:
-        async with trio.open_nursery() as nursery:
-            listener = new.listen(PeerNode(new, "b").address)
-            other = PeerNode(new, "b")
-            nursery.start_soon(other.peers.run, listener)
-            one = PeerNode(new, "a")
-            await one.peers.call(other.address, Question("hello"))
-            nursery.cancel_scope.cancel()
-        await start(stack, PeerNode(network, "b"))  # an attacker that pretends to be an old version
-        with pytest.raises(HandshakeRefused, match="does not encrypt"):
-            await one.peers.call(other.address, Question("hello"))

@@ -160,8 +160,7 @@ class Dialler:
                 _logger.debug("not at its former address: %s: address=%s", error, address)
                 return
             opened.append(found)
-            # Any machine may have this address by now. It must not get the chance to pose as an old member.
-            if is_wanted(found.wire) and not found.connection.has_declined_tls:
+            if is_wanted(found.wire):  # any machine may have this address by now
                 result = found
                 nursery.cancel_scope.cancel()
 

@@ -1,7 +1,7 @@
 """Encryption of the connections between members.
 
-Both sides prove with their TLS handshake that they know the cluster secret (``_core.MemberTls``). Members of versions
-without encryption are recognized by their first byte: both sides then go on unencrypted, unless ``is_required``.
+Both sides prove with their TLS handshake that they know the cluster secret (``_core.MemberTls``). Only a connection
+within one machine may be plain. The accepting side recognizes that by its first byte.
 """
 
 import hmac
@@ -25,14 +25,18 @@ if TYPE_CHECKING:
 
 _RECORD_TYPES: Final = range(0x14, 0x18)
 """First byte of a TLS record. Frames without encryption begin with 0 or 1, the highest byte of their length."""
-_ENCRYPTION_REQUIRED: Final = "this member accepts only encrypted connections"
+_NOT_ENCRYPTED: Final = "it does not encrypt its connections: give all members the same cluster secret"
+_ENCRYPTION_REQUIRED: Final = (
+    "this member accepts only encrypted connections: if the peer dials through a local proxy, give it "
+    "--cluster-tls required"
+)
 
 
 class EncryptedNetwork:
     """A network that encrypts connections, except those within one machine.
 
     Args:
-        is_required: refuse members that do not encrypt, and encrypt even within one machine.
+        is_required: encrypt even within one machine, and accept no plain connection there.
     """
 
     def __init__(self, network: "Network", secrets: "Secrets", *, is_required: bool) -> None:
@@ -44,14 +48,12 @@ class EncryptedNetwork:
             self._old_tls = MemberTls(_derive_seed(secrets.old))
             self._both_tls = MemberTls(_derive_seed(secrets.current), _derive_seed(secrets.old))
         self._is_required = is_required
-        self._encrypted: set[PeerAddress] = set()
-        """Members that have used encryption. They must go on: an attacker could pretend that they are too old."""
 
     async def dial(self, address: "PeerAddress") -> "Connection":
         """See ``Network.dial``.
 
         Raises:
-            HandshakeRefused: the other side has another secret, or does not encrypt although it must.
+            HandshakeRefused: the other side has another secret, or does not encrypt.
         """
         try:
             return await self._dial(address, self._tls)
@@ -64,14 +66,9 @@ class EncryptedNetwork:
         connection = await self._network.dial(address)
         if connection.is_local and not self._is_required:
             return connection
-        stream = TlsStream(connection.stream, tls.open(dialling=True), refuse_plain_text=_NotEncrypted)
+        stream = TlsStream(connection.stream, tls.open(dialling=True), plain_refusal=_NOT_ENCRYPTED)
         try:
             await stream.prove()
-        except _NotEncrypted:
-            await trio.aclose_forcefully(stream)
-            if self._is_required or address in self._encrypted:
-                raise HandshakeRefused(f"{address} does not encrypt its connections") from None
-            return (await self._network.dial(address))._replace(has_declined_tls=True)
         except HandshakeRefused as error:
             await trio.aclose_forcefully(stream)
             raise type(error)(f"{address}: refused: {error}") from None
@@ -81,7 +78,6 @@ class EncryptedNetwork:
         except BaseException:
             await trio.aclose_forcefully(stream)
             raise
-        self._encrypted.add(address)
         return connection._replace(stream=stream)
 
     def listen(self, address: "PeerAddress") -> "EncryptedListener":
@@ -97,7 +93,7 @@ def _derive_seed(secret: bytes) -> bytes:
 
 
 class EncryptedListener:
-    """Accepts encrypted connections, and others unless ``is_required``."""
+    """Accepts encrypted connections, and plain ones from this machine unless ``is_required``."""
 
     def __init__(self, listener: "Listener", new_session: Callable[[], TlsSession], *, is_required: bool) -> None:
         self._listener = listener
@@ -113,8 +109,8 @@ class EncryptedListener:
         """See ``Listener.serve``."""
 
         async def serve_one(connection: "Connection") -> None:
-            refuse = partial(HandshakeRefused, _ENCRYPTION_REQUIRED) if self._is_required else None
-            stream = TlsStream(connection.stream, self._new_session(), refuse_plain_text=refuse)
+            refusal = "" if connection.is_local and not self._is_required else _ENCRYPTION_REQUIRED
+            stream = TlsStream(connection.stream, self._new_session(), plain_refusal=refusal)
             await handler(connection._replace(stream=stream))
 
         await self._listener.serve(serve_one)
@@ -124,25 +120,19 @@ class EncryptedListener:
         self._listener.close()
 
 
-class _NotEncrypted(Exception):
-    """The other side does not speak TLS."""
-
-
 class TlsStream(trio.abc.Stream):
     """Encrypts another stream.
 
     Args:
-        refuse_plain_text: creates the exception to raise if the other side does not speak TLS. None: pass on everything
+        plain_refusal: the text of ``HandshakeRefused`` if the other side does not speak TLS. Empty: pass on everything
             unchanged then.
     """
 
-    def __init__(
-        self, stream: trio.abc.Stream, session: TlsSession, *, refuse_plain_text: Callable[[], Exception] | None
-    ) -> None:
+    def __init__(self, stream: trio.abc.Stream, session: TlsSession, *, plain_refusal: str) -> None:
         self._stream = stream
         self._session: TlsSession | None = session
         """None: the other side does not encrypt."""
-        self._refuse_plain_text = refuse_plain_text
+        self._plain_refusal = plain_refusal
         self._is_new = True
         self._received = b""
         self._writing = trio.Lock()
@@ -217,8 +207,8 @@ class TlsStream(trio.abc.Stream):
         if self._is_new:
             self._is_new = False
             if data[0] not in _RECORD_TYPES:
-                if self._refuse_plain_text is not None:
-                    raise self._refuse_plain_text()
+                if self._plain_refusal:
+                    raise HandshakeRefused(self._plain_refusal)
                 self._session = None
         if self._session is None:
             self._received += data

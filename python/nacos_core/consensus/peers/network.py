@@ -26,8 +26,6 @@ class Connection(NamedTuple):
     """The remote ``address:port``, for log lines."""
     is_local: bool
     """Whether both ends are loopback addresses."""
-    has_declined_tls: bool = False
-    """The dialled side did not answer in TLS, as members of old versions do."""
     has_old_secret: bool = False
     """The dialled side has proven only the old secret in TLS."""
 
