@@ -63,6 +63,9 @@ objectClass: organizationalUnit
 
 dn: ou=projects,{BASE}
 objectClass: organizationalUnit
+
+dn: ou=self,ou=groups,{BASE}
+objectClass: organizationalUnit
 """
 
 
@@ -71,8 +74,8 @@ def person(name: str) -> str:
     return f"\ndn: uid={name},ou=people,{BASE}\n{kind}\nuid: {name}\ncn: {name}\nsn: {name}\nuserPassword: of-{name}\n"
 
 
-def group(name: str, unit: str, *members: str) -> str:
-    lines = "".join(f"member: uid={each},ou=people,{BASE}\n" for each in members)
+def group(name: str, unit: str, *members: str, alias: str = "") -> str:
+    lines = f"cn: {alias}\n" * bool(alias) + "".join(f"member: uid={each},ou=people,{BASE}\n" for each in members)
     return f"\ndn: cn={name},ou={unit},{BASE}\nobjectClass: groupOfNames\ncn: {name}\n{lines}"
 
 
@@ -92,13 +95,21 @@ def directory(folder: Path, *addresses: str) -> Iterator[None]:
     data.mkdir()
     settings, entries = folder / "slapd.conf", folder / "entries.ldif"
     settings.write_text(SETTINGS.replace("FOLDER", str(data)))
-    people = "".join(person(name) for name in ("ann", "dora", "eve"))
+    people = "".join(person(name) for name in ("ann", "dora", "eve", "kim", "olga", "max"))
     # Anyone with a project may name its groups, so they must not count.
-    groups = (
-        group("admins", "groups", "ann") + group("developers", "groups", "dora") + group("admins", "projects", "eve")
-    )
-    entries.write_text(ENTRIES.lstrip() + people + groups)
-    subprocess.run([SLAPADD, "-f", settings, "-l", entries], check=True, capture_output=True, timeout=PATIENCE_S)
+    groups = [
+        group("admins", "groups", "ann"),
+        group("Developers", "groups", "dora", "max"),
+        group("admins", "projects", "eve"),
+        group("admins", "self,ou=groups", "eve"),
+        group("testers", "self,ou=groups", "eve"),
+        group("chess", "groups", "eve", alias="admins"),
+        group("quality", "groups", "kim", alias="auditors"),
+        group("ops", "self,ou=groups", "olga"),
+        *(group(f"list-{number}", "groups", "max") for number in range(501)),  # slapd returns 500 entries at most
+    ]
+    entries.write_text(ENTRIES.lstrip() + people + "".join(groups))
+    subprocess.run([SLAPADD, "-q", "-f", settings, "-l", entries], check=True, capture_output=True, timeout=PATIENCE_S)
     with subprocess.Popen([SLAPD, "-d", "0", "-f", settings, "-h", " ".join(addresses)]) as running:
         try:
             port = int(addresses[0].rpartition(":")[2])
@@ -129,9 +140,12 @@ def options(address: str, *more: str) -> list[str]:
         "--ldap-bind-dn": f"cn=reader,{BASE}",
         "--ldap-user-base": f"ou=people,{BASE}",
         "--ldap-group-base": f"ou=groups,{BASE}",
-        "--group-roles": "admins=ROLE_ADMIN,developers=develops",
+        "--group-roles": "admins=ROLE_ADMIN,developers=develops,testers=tests,auditors=audits",
     }
-    return [*(part for pair in pairs.items() for part in pair), *more]
+    by_name = [
+        f"--group-roles=CN={name},ou=self,ou=groups,{BASE}=ROLE_ADMIN".replace(",", "\\,") for name in ("ops", "no")
+    ]
+    return [*(part for pair in pairs.items() for part in pair), *by_name, *more]
 
 
 @pytest.fixture(scope="module")
@@ -176,12 +190,25 @@ def test_groups_of_the_directory_decide_the_permissions(node: NodeProcess) -> No
         ("nobody", "x"),
         ("a*", "of-ann"),
         ("ann)(uid=*", "of-ann"),
-        ("eve", "of-eve"),  # in no group below --ldap-group-base
         ("nacos", "wrong"),
     ],
 )
 def test_wrong_login_and_missing_group_are_refused(node: NodeProcess, user: str, password: str) -> None:
     assert log_in(node, user, password).status == 403
+
+
+def test_namesakes_of_mapped_groups_give_no_role(node: NodeProcess) -> None:
+    assert log_in(node, "eve", "of-eve").status == 403
+    wait_until(lambda: f"cn=admins,ou=self,ou=groups,{BASE}" in node.errors, PATIENCE_S, lambda: node.errors)
+
+
+@pytest.mark.parametrize(
+    ("user", "is_administrator"),
+    [("olga", True), ("kim", False), ("max", False)],
+    ids=["distinguished name", "second cn", "over 500 groups"],
+)
+def test_meant_group_gives_its_role(node: NodeProcess, user: str, is_administrator: bool) -> None:
+    assert log_in(node, user, f"of-{user}").json["globalAdmin"] is is_administrator
 
 
 def test_local_user_has_precedence(node: NodeProcess) -> None:

@@ -39,6 +39,10 @@ _logger = logging.getLogger(__name__)
 
 _LOGIN_SECONDS: Final = 2 * LDAP_SECONDS
 """Deadline of a whole login, including its wait for other logins."""
+_NO_GROUP: Final = (
+    "refused a login of %r: none of the groups %s is in --group-roles, where a group that is not directly below "
+    "--ldap-group-base needs its distinguished name"
+)
 
 Identity = tuple[str, list[str]]
 """User name and roles."""
@@ -130,8 +134,7 @@ class Directory:
             return None
         roles = roles_for(answer.groups, dict(self._settings.group_roles))
         if not roles:
-            text = "refused a login of %r: none of the groups %s is in --group-roles"
-            _logger.warning(text, answer.name, answer.groups)
+            _logger.warning(_NO_GROUP, answer.name, answer.other_groups)
         return (user_name(LDAP, answer.name), roles) if roles else None
 
 
@@ -163,6 +166,7 @@ def _build_question(settings: "Settings", login: "Password") -> Question:
         user_base=settings.ldap_user_base,
         user_attribute=settings.ldap_user_attribute,
         group_base=settings.ldap_group_base,
+        groups=[group for group, _ in settings.group_roles],
         entries_count_max=LDAP_ENTRIES_MAX,
         step_seconds=LDAP_SECONDS,
         total_seconds=_LOGIN_SECONDS,

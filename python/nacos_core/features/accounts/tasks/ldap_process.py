@@ -27,6 +27,8 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     user_base: str
     user_attribute: str
     group_base: str
+    groups: list[str]
+    """The groups that give roles: distinguished names, or the ``cn`` of entries directly below ``group_base``."""
     entries_count_max: int
     step_seconds: int
     """Timeout of each connection and operation."""
@@ -39,6 +41,9 @@ class Answer(msgspec.Struct, frozen=True):
     name: str | None = None
     """Name of the user as the directory spells it. None: the login is wrong, or there is a problem."""
     groups: list[str] = []
+    """Those of the question that list the user."""
+    other_groups: list[str] = []
+    """If there is none: the distinguished names of the user's groups, for the log."""
     problem: str = ""
     """Why the login could not be checked."""
 
@@ -56,14 +61,20 @@ def _check_login(asked: Question) -> Answer:
     try:
         manager = _connect(asked)
         manager.simple_bind_s(asked.bind_dn, asked.bind_password)
-        found = _search(manager, asked, asked.user_base, {asked.user_attribute: asked.user}, asked.user_attribute)
-        if len(found) != 1:
+        login = [(asked.user_attribute, asked.user)]
+        found = _search(manager, asked, asked.user_base, ldap.SCOPE_SUBTREE, login, asked.user_attribute)
+        if len(found) != 1 or not all(found.values()):
             return Answer()
-        dn, name = found[0]
+        ((dn, names),) = found.items()
         own = _connect(asked)
         own.simple_bind_s(dn, asked.password)
-        groups = _search(manager, asked, asked.group_base, {"member": dn, "uniqueMember": dn, "memberUid": name}, "cn")
-    except (ldap.INVALID_CREDENTIALS, ldap.UNWILLING_TO_PERFORM, ldap.INAPPROPRIATE_AUTH) as error:
+        return _find_groups(manager, asked, dn, names)
+    except (
+        ldap.INVALID_CREDENTIALS,
+        ldap.UNWILLING_TO_PERFORM,
+        ldap.INAPPROPRIATE_AUTH,
+        ldap.CONSTRAINT_VIOLATION,  # a locked account
+    ) as error:
         return Answer(problem=f"it refuses --ldap-bind-dn: {_explain(error)}") if own is None else Answer()
     except (ldap.LDAPError, _Unusable) as error:
         return Answer(problem=_explain(error))
@@ -72,7 +83,39 @@ def _check_login(asked: Question) -> Answer:
             if connection is not None:
                 with suppress(ldap.LDAPError):
                     connection.unbind_s()
-    return Answer(name, [group for _, group in groups])
+
+
+def _find_groups(manager: Any, asked: Question, dn: str, names: list[str]) -> Answer:
+    """Ask each group that gives a role whether it lists the user, who may be in more groups than one search returns."""
+    import ldap
+
+    listing = [("member", dn), ("uniqueMember", dn), *(("memberUid", each) for each in names)]
+    groups, others = list[str](), list[str]()
+    for group in asked.groups:
+        if meant := _find_meant(manager, asked, group):
+            with suppress(ldap.NO_SUCH_OBJECT):
+                if _search(manager, asked, meant, ldap.SCOPE_BASE, listing, "cn"):
+                    groups.append(group)
+    if not groups:
+        with suppress(ldap.SIZELIMIT_EXCEEDED, ldap.ADMINLIMIT_EXCEEDED):
+            others = [*_search(manager, asked, asked.group_base, ldap.SCOPE_SUBTREE, listing, "cn")]
+    return Answer(names[0], groups, others)
+
+
+def _find_meant(manager: Any, asked: Question, group: str) -> str:
+    """Return the distinguished name of a group of the settings; empty if there is no such group, or several.
+
+    A ``cn`` is unique only among siblings, and anybody with a branch of their own can use it again there.
+    """
+    import ldap
+    from ldap.dn import is_dn, str2dn
+
+    if "=" in group and is_dn(group):
+        return group
+    found = [*_search(manager, asked, asked.group_base, ldap.SCOPE_ONELEVEL, [("cn", group)], "cn")]
+    if len(found) > 1:  # a further cn of another group does not count against the name of an entry
+        found = [each for each in found if [it[1].casefold() for it in str2dn(each)[0]] == [group.casefold()]]
+    return found[0] if len(found) == 1 else ""
 
 
 def _connect(asked: Question) -> Any:
@@ -101,22 +144,22 @@ def _connect(asked: Question) -> Any:
     return connection
 
 
-def _search(connection: Any, asked: Question, base: str, wanted: dict[str, str], shown: str) -> list[tuple[str, str]]:
-    """Return the entries below ``base`` with any of the wanted values: the name of each, and its value of ``shown``."""
-    import ldap
+def _search(
+    connection: Any, asked: Question, base: str, scope: int, wanted: list[tuple[str, str]], shown: str
+) -> dict[str, list[str]]:
+    """Return the values of ``shown`` by the name of each entry that has any of the wanted values."""
     from ldap.filter import escape_filter_chars
 
-    parts = "".join(f"({attribute}={escape_filter_chars(value)})" for attribute, value in wanted.items())
+    parts = "".join(f"({attribute}={escape_filter_chars(value)})" for attribute, value in wanted)
     found = connection.search_ext_s(
-        base, ldap.SCOPE_SUBTREE, f"(|{parts})", [shown], timeout=asked.step_seconds, sizelimit=asked.entries_count_max
+        base, scope, f"(|{parts})", [shown], timeout=asked.step_seconds, sizelimit=asked.entries_count_max
     )
     # Directories return the names of attributes in their own spelling, and references to others without a name.
-    return [
-        (dn, values[0].decode("utf-8", "replace"))
+    return {
+        dn: [value.decode("utf-8", "replace") for values in attributes.values() for value in values]
         for dn, attributes in found
         if dn is not None
-        for values in attributes.values()
-    ]
+    }
 
 
 def _explain(error: Exception) -> str:
