@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PUBLISHED_TOKEN = "SecretKey012345678901234567890123456789012345678901234567890123456789"
+OPEN = {"NACOS_AUTH_ENABLE": "false"}
 CLUSTER_FILE = {
     "PREFER_HOST_MODE": "hostname",
     "NACOS_SERVERS": "nacos1:8848 nacos2:8848 nacos3:8848",
@@ -35,8 +36,9 @@ CLUSTER_FILE = {
     "NACOS_AUTH_IDENTITY_KEY": "2222",
     "NACOS_AUTH_IDENTITY_VALUE": "2xxx",
     "NACOS_AUTH_TOKEN": PUBLISHED_TOKEN,
+    **OPEN,
 }
-"""The variables in the example of a Nacos cluster with MySQL."""
+"""The variables in the example of a Nacos cluster with MySQL, and the choice that the example lacks."""
 
 
 def load(environment: dict[str, str], own_host: str = "nacos2") -> tuple[settings.Settings, str]:
@@ -52,7 +54,7 @@ def test_container_without_variables_requires_authentication() -> None:
 
 
 def test_standalone_file_of_nacos_starts_single_node_without_authentication() -> None:
-    chosen, notes = load({"MODE": "standalone", "NACOS_AUTH_TOKEN": PUBLISHED_TOKEN, "JVM_XMS": "512m"})
+    chosen, notes = load({"MODE": "standalone", "NACOS_AUTH_TOKEN": PUBLISHED_TOKEN, "JVM_XMS": "512m", **OPEN})
     assert (chosen.auth, chosen.insecure, chosen.cluster) == (False, True, None)
     assert "authentication is off" in notes
     assert "JVM_XMS: not needed" in notes
@@ -72,7 +74,7 @@ def test_cluster_file_of_nacos_starts_members_with_common_secret() -> None:
 
 
 def test_member_list_with_raft_ports_is_accepted() -> None:
-    environment = {"MEMBER_LIST": "10.0.0.1:8847?raft_port=8807,10.0.0.2", "NACOS_SERVER_IP": "10.0.0.2"}
+    environment = {"MEMBER_LIST": "10.0.0.1:8847?raft_port=8807,10.0.0.2", "NACOS_SERVER_IP": "10.0.0.2", **OPEN}
     chosen, _ = load(environment)
     assert (chosen.cluster, chosen.advertise) == ("10.0.0.1:8847,10.0.0.2:8848", "10.0.0.2:8848")
 
@@ -104,7 +106,7 @@ def test_container_outside_member_list_is_refused() -> None:
     ],
 )
 def test_variable_gets_one_clear_line_unless_it_changes_nothing(name: str, value: str, message: str) -> None:
-    notes = [note for note in translate({name: value}, bool).notes if "authentication" not in note]
+    notes = [note for note in translate({name: value, **OPEN}, bool).notes if "authentication" not in note]
     assert len(notes) == (1 if message else 0)
     assert message in "".join(notes)
 
@@ -112,7 +114,7 @@ def test_variable_gets_one_clear_line_unless_it_changes_nothing(name: str, value
 def test_settings_of_this_server_override_variables_of_nacos() -> None:
     chosen, _ = load({"NACOS_APPLICATION_PORT": "8850", "NACOS_CORE_PORT": "8860", "NACOS_CORE_AUTH": "on"})
     assert (chosen.port, chosen.auth, chosen.insecure) == (8860, True, False)
-    assert load({"NACOS_APPLICATION_PORT": "8850"})[0].port == 8850
+    assert load({"NACOS_APPLICATION_PORT": "8850", **OPEN})[0].port == 8850
 
 
 def test_own_host_is_recognized_without_sending() -> None:
@@ -252,7 +254,7 @@ def test_pod_without_variables_of_chart_is_refused(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("name", ["NACOS_AUTH_ADMIN_ENABLE", "NACOS_AUTH_CONSOLE_ENABLE"])
 def test_switches_for_people_protect_the_console(name: str) -> None:
-    chosen, notes = load({"MODE": "standalone", name: "true"})
+    chosen, notes = load({"MODE": "standalone", name: "true", **OPEN})
     assert (chosen.auth, chosen.insecure) == ("console", True)
     assert "only people log in" in notes
     assert load({name: "true", "NACOS_AUTH_ENABLE": "true"})[0].auth is True

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 AUTH = "nacos.core.auth.enabled"
 MAIN, CUSTOM, MEMBERS = "conf/application.properties", "init.d/custom.properties", "conf/cluster.conf"
 ALONE = {"MODE": "standalone"}
+OPEN = {"NACOS_AUTH_ENABLE": "false"}
 Given = dict[str, str | bytes]
 """Variables, and files by their paths, which contain a slash."""
 
@@ -112,9 +113,33 @@ def test_higher_place_overrides_lower_ones(start: Start, index: int) -> None:
     (name, text), *lower = PLACES[index:]
     chosen, _ = start({**ALONE, name: text % "true", **{each: other % "false" for each, other in lower}})
     assert chosen.auth is True
-    chosen, messages = start({**ALONE, name: text % "false", **{each: other % "true" for each, other in lower}})
+    overridden = {**ALONE, name: text % "false", **{each: other % "true" for each, other in lower}}
+    if name != "NACOS_AUTH_ENABLE":
+        with pytest.raises(SettingsError, match="Choose"):
+            start(overridden)
+    chosen, messages = start(overridden | OPEN)
     assert chosen.auth is False
-    assert f"{name} turns authentication off and overrides" in messages
+    assert "turns authentication off and overrides" in messages
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        ALONE,
+        {"JVM_XMX": "512m", "NACOS_CORE_ADMIN_PASSWORD": "a secret of tests"},
+        {"NACOS_CONSOLE_PORT": "8080"},
+        {"NACOS_AUTH_ADMIN_ENABLE": "true"},
+        {"NACOS_AUTH_ADMIN_ENABLE": "false", "NACOS_AUTH_CONSOLE_ENABLE": "false"},
+        {"JAVA_OPT": f"-D{AUTH}=false"},
+        {**ALONE, MAIN: f"{AUTH}=false"},
+        {**ALONE, "NACOS_AUTH_ENABLE": "", "NACOS_CORE_INSECURE": "on"},
+    ],
+    ids=str,
+)
+def test_file_for_nacos_without_a_choice_is_refused(start: Start, given: Given) -> None:
+    with pytest.raises(SettingsError, match=r"NACOS_AUTH_ENABLE=true requires .* with NACOS_AUTH_ENABLE=false"):
+        start(given)
+    assert start({**given, "NACOS_CORE_AUTH": "on"})[0].auth is True
 
 
 @pytest.mark.parametrize(
@@ -148,7 +173,7 @@ def test_place_that_nacos_may_ignore_opens_nothing(start: Start, given: Given) -
     ids=str,
 )
 def test_access_is_that_of_nacos(start: Start, given: Given, auth: object) -> None:
-    assert start({**ALONE, **given})[0].auth == auth
+    assert start({**ALONE, **OPEN, **given})[0].auth == auth
 
 
 def test_variable_of_nacos_does_not_weaken_the_settings_file(start: Start) -> None:
@@ -221,7 +246,7 @@ def test_members_are_read_from_any_place(start: Start, given: Given) -> None:
 
 def test_members_with_ipv6_addresses_get_the_own_port(start: Start) -> None:
     given: Given = {MEMBERS: "[fd00::1]\nfd00::2", MAIN: "server.port=8850\nnacos.inetutils.ip-address=fd00::2"}
-    chosen, _ = start({"MODE": "cluster", **given})
+    chosen, _ = start({"MODE": "cluster", **OPEN, **given})
     assert (chosen.cluster, chosen.advertise) == ("[fd00::1]:8850,[fd00::2]:8850", "[fd00::2]:8850")
 
 
@@ -244,6 +269,7 @@ def test_members_with_ipv6_addresses_get_the_own_port(start: Start) -> None:
     ids=str,
 )
 def test_cluster_without_known_members_is_refused(start: Start, given: Given, message: str) -> None:
+    given = {**given, **OPEN}
     with pytest.raises(SettingsError, match=message):
         start(given)
     assert start({**given, **ALONE})[0].cluster is None
@@ -251,8 +277,8 @@ def test_cluster_without_known_members_is_refused(start: Start, given: Given, me
 
 
 def test_cluster_with_members_in_own_settings_starts(start: Start) -> None:
-    assert start({"MODE": "cluster"}, "--cluster", "a:8848,b:8848")[0].cluster == "a:8848,b:8848"
-    assert start({"MODE": "cluster", "NACOS_CORE_JOIN": "a:8848"})[0].join == "a:8848"
+    assert start({"MODE": "cluster", **OPEN}, "--cluster", "a:8848,b:8848")[0].cluster == "a:8848,b:8848"
+    assert start({"MODE": "cluster", **OPEN, "NACOS_CORE_JOIN": "a:8848"})[0].join == "a:8848"
 
 
 def test_secret_comes_from_a_file_only_if_variables_give_none(start: Start) -> None:
@@ -262,7 +288,7 @@ def test_secret_comes_from_a_file_only_if_variables_give_none(start: Start) -> N
     def secret(token: str) -> bytes:
         return hashlib.sha256(f"{token}\n\n".encode()).hexdigest().encode()
 
-    assert start(given)[0].cluster_secret == secret("")
+    assert start({**given, **OPEN})[0].cluster_secret == secret("")
     given["NACOS_AUTH_ENABLE"] = "true"
     assert start(given)[0].cluster_secret == secret("of the file")
     assert start({**given, "NACOS_AUTH_TOKEN": "of the variable"})[0].cluster_secret == secret("of the variable")
@@ -280,7 +306,7 @@ def test_secret_comes_from_a_file_only_if_variables_give_none(start: Start) -> N
     ids=str,
 )
 def test_context_path_is_translated(start: Start, given: Given, path: str) -> None:
-    assert start(given)[0].context_path == settings.load({"context_path": path}, {}).context_path
+    assert start({**given, **OPEN})[0].context_path == settings.load({"context_path": path}, {}).context_path
 
 
 def test_health_check_finds_the_port_of_a_mounted_file(start: Start) -> None:
@@ -350,7 +376,7 @@ def test_mistaken_variable_is_refused_by_name(start: Start, given: Given) -> Non
 
 
 def test_open_cluster_of_nacos_3_keeps_its_secret_with_both_switches_off(start: Start) -> None:
-    given: Given = {"NACOS_SERVERS": "a b", "NACOS_CONSOLE_PORT": "8080"}
+    given: Given = {"NACOS_SERVERS": "a b", "NACOS_CONSOLE_PORT": "8080", **OPEN}
     with pytest.raises(SettingsError, match="NACOS_AUTH_TOKEN is missing"):
         start(given)
     chosen, _ = start({**given, "NACOS_AUTH_ADMIN_ENABLE": "false", "NACOS_AUTH_CONSOLE_ENABLE": "false"})
@@ -367,5 +393,5 @@ def test_open_cluster_of_nacos_3_keeps_its_secret_with_both_switches_off(start: 
     ],
 )
 def test_limit_of_metadata_follows_the_settings_for_nacos(start: Start, given: Given, length: int, note: str) -> None:
-    found, notes = start(ALONE | given)
+    found, notes = start(ALONE | OPEN | given)
     assert (found.metadata_max_length, note in notes) == (length, True)

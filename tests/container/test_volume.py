@@ -75,7 +75,7 @@ def test_anonymous_volume_refuses_a_new_node_and_warns_an_old_one(tmp_path: Path
     ],
 )
 def test_settings_for_a_database_are_recognized(variables: dict[str, str], has_database: bool) -> None:
-    assert bool(translate(variables, bool).database) == has_database
+    assert bool(translate(variables | {"NACOS_AUTH_ENABLE": "true"}, bool).database) == has_database
 
 
 @pytest.mark.parametrize(("mode", "warnings_count"), [(0o440, 0), (0o644, 1)])

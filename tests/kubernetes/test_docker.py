@@ -22,7 +22,7 @@ FILE_FOR_MYSQL = """
 services:
   nacos:
     image: nacos-core
-    environment: [MODE=standalone, SPRING_DATASOURCE_PLATFORM=mysql, MYSQL_SERVICE_HOST=mysql]
+    environment: [MODE=standalone, NACOS_AUTH_ENABLE=false, SPRING_DATASOURCE_PLATFORM=mysql, MYSQL_SERVICE_HOST=mysql]
 """
 
 

@@ -39,12 +39,13 @@ _OTHER_SWITCHES: Final = ("auth.enable", "auth.enabled", "enable.auth", "rnacos.
 
 
 def translate_authentication(
-    sources: Sources, own: Mapping[str, str], notes: list[str], *, is_open_by_default: bool
+    sources: Sources, own: Mapping[str, str], notes: list[str], *, may_open: bool
 ) -> str | None:
-    """Return on, console or off. None: neither a setting nor the default asks for one of them.
+    """Return on, console or off. None: no setting asks for one of them.
 
     Args:
         own: the given settings of this server, by the names of their variables without the prefix.
+        may_open: NACOS_AUTH_ENABLE=false is set. No other setting for Nacos turns authentication off.
 
     Raises:
         SettingsError: a setting about authentication is not understood, or this server would not follow it.
@@ -63,15 +64,15 @@ def translate_authentication(
     if any(each is not None and sources.is_on(each) for each in people):
         return "console"
     if sign_of_nacos_3 is not None and None in people:
-        if "AUTH" not in own:
+        if may_open and "AUTH" not in own:
             notes.append(
                 f"{sign_of_nacos_3} is a setting of Nacos 3, which has authentication for people unless both "
                 "NACOS_AUTH_ADMIN_ENABLE and NACOS_AUTH_CONSOLE_ENABLE are false"
             )
         return "console"
-    if everyone is not None and not is_open_by_default and "AUTH" not in own:
+    if everyone is not None and not may_open and "AUTH" not in own:
         notes.append(f"{everyone} alone does not turn authentication off: NACOS_AUTH_ENABLE=false does")
-    return "off" if is_open_by_default else None
+    return "off" if may_open else None
 
 
 def _decide(sources: Sources, notes: list[str], name: str, *mistakes: str) -> Setting | None:

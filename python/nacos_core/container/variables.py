@@ -56,6 +56,11 @@ _SWITCHES: Final = {
     "nacos.core.api.compatibility.console.enabled": "API_COMPATIBILITY_CONSOLE",
 }
 _STRENGTHS: Final = {"console": 1, "observe": 1, **dict.fromkeys(("on", "true", "yes", "1"), 2)}
+_UNDECIDED: Final = (
+    "these variables are for the Nacos image, where applications need no login by default. Choose: "
+    "NACOS_AUTH_ENABLE=true requires a login of everyone; with NACOS_AUTH_ENABLE=false, anyone who can reach this "
+    "server can read and change all configurations and services"
+)
 _ACCESS_NOTES: Final = {
     "console": "only people log in: anyone who can reach this server can read and change configurations and services "
     "as an application. NACOS_AUTH_ENABLE=true requires a login of applications, too",
@@ -90,7 +95,8 @@ def translate(
         arguments: the command line of the node.
 
     Raises:
-        SettingsError: a value is invalid, or a setting about authentication or members is not understood.
+        SettingsError: a value is invalid, a setting about authentication or members is not understood, or variables
+            for Nacos leave open whether applications must log in.
     """
     sources, own = Sources(environment, homes), read_own(environment, arguments)
     notes: list[str] = []
@@ -101,8 +107,11 @@ def translate(
     _refuse_console(sources)
     chosen = _translate_plain(sources) | _translate_limits(sources, notes)
     is_pod = "STATEFULSET_NAME" in environment  # the chart sets authentication, and the pod has found the members
-    asked = translate_authentication(sources, own, notes, is_open_by_default=bool(given) and not is_pod)
-    if asked == "console" and not given and not is_pod:  # 0.1.0 protected applications too, and so must an upgrade
+    may_open = given.get("NACOS_AUTH_ENABLE", "").lower() in ("false", "off", "no", "0") and not is_pod
+    asked = translate_authentication(sources, own, notes, may_open=may_open)
+    if given and asked != "on" and not (may_open or is_pod or "AUTH" in own):
+        raise SettingsError(f"{', '.join(sorted(given))}: {_UNDECIDED}")
+    if asked == "console" and not (may_open or is_pod):
         notes.append("applications must log in as well, unless NACOS_AUTH_ENABLE=false is set")
         asked = "on"
     if asked is not None or not is_pod:
@@ -245,7 +254,7 @@ def _translate_access(
     if asked is None or asked == "on":
         return {"AUTH": "on"}
     notes.append(_ACCESS_NOTES["off" if asked == "off" else "console"])
-    return {"INSECURE": "on"} | ({} if asked == "off" else {"AUTH": asked})
+    return {"INSECURE": "on", "AUTH": asked}
 
 
 def _name_unused(sources: Sources, notes: list[str]) -> None:
