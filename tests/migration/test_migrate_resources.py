@@ -206,8 +206,12 @@ def test_running_nacos_gives_its_resources(node: Node, source: Node, monkeypatch
     monkeypatch.setattr(resources._Nacos, "_get", lose_details)
     monkeypatch.setattr(resources._Nacos, "_list", add_agent_without_card)
     report = node.migrate(source.url, code=1)
-    assert refused(report, AI).keys() == {"public/agent/neutral", "public/agentspec/broken"}
-    assert counts(node.migrate(source.url, code=1))[AI] == (0, 0, 3, 2)
+    assert refused(report, AI).keys() == {"public/agent/neutral", "public/agentspec/broken", "public/prompt/hello"}
+    assert ("hello" in registry(node), groups(node)) == (False, {"agent"})
+    node.migrate(source.url, "--unknown-scope", "private", code=1)
+    assert registry(node)["hello"]["scope"] == "PRIVATE"
+    node.migrate(source.url, "--unknown-scope", "public", code=1)
+    assert counts(node.migrate(source.url, "--unknown-scope", "public", code=1))[AI] == (0, 0, 3, 2)
     check_copies(registry(node))
     assert groups(node) == {"agent", "nacos-ai-prompt"}
 

@@ -88,7 +88,9 @@ def test_configurations_of_an_unreadable_resource_stay_behind(old, new, monkeypa
     answer(monkeypatch, lists)
     latest = [("nacos-ai-prompt", f"{each}.json") for each in ("hello", "other")]
     publish(old, PROMPT, tools_of(ID), tools_of(OTHER_ID), *latest)
-    assert named(run(old, new, code=1), "refused") == {"AI resources": refused}
+    unlisted = named(run(old, new, code=1), "refused").get("configurations", [])
+    assert (set(unlisted), list_keys(new)) == ({"/".join(("public", *each)) for each in copied}, set())
+    assert named(run(old, new, "--unknown-scope", "public", code=1), "refused") == {"AI resources": refused}
     assert list_keys(new) == copied
 
 
@@ -159,7 +161,10 @@ def test_follow_refuses_possibly_private_resources(old, new, monkeypatch, tmp_pa
     assert not list_keys(new)
 
 
-def test_archive_with_an_mcp_server_warns_that_it_is_public(node, tmp_path):
+def test_mcp_server_of_an_archive_arrives_only_if_declared_public(node, tmp_path):
     with zipfile.ZipFile(path := tmp_path / "export.zip", "w") as archive:
         archive.writestr("/".join(tools_of(ID)), "{}")
-    assert any("an archive has no scopes" in each for each in node.migrate(str(path))["notes"])
+    for choice in ((), ("--unknown-scope", "private")):
+        report = node.migrate(str(path), *choice, code=1)["configurations"]
+        assert (report["new"], "--unknown-scope public" in report["refusedItems"][0]["reason"]) == (0, True)
+    assert node.migrate(str(path), "--unknown-scope", "public")["configurations"]["new"] == 1

@@ -8,6 +8,8 @@ from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 
 _AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
 _PAGE_COUNT: Final = 100
+_SAME_USER: Final = {"keepOwnership": "true"}
+"""The copied AI resources of a user arrive before it does."""
 
 
 def _path(server: AnyServer, kind: str) -> str:
@@ -43,7 +45,13 @@ def _read_hash(user: dict[str, object]) -> str:
 async def create_user(server: AnyServer, user: str, password: str, password_hash: str) -> None:
     """Create a user with a password, or with the hash of one, which only nacos-core accepts."""
     form = {"username": user} | ({"passwordHash": password_hash} if password_hash else {"password": password})
-    await server.admin.request("POST", _path(server, "user"), form)
+    await server.admin.request("POST", _path(server, "user"), form | (_SAME_USER if server.is_own else {}))
+
+
+async def replace_user(server: AnyServer, user: str, password_hash: str) -> None:
+    """Give a user of a nacos-core another hash, which only a new user takes. It loses its roles."""
+    await server.admin.request("DELETE", _path(server, "user"), {"username": user} | _SAME_USER)
+    await create_user(server, user, "", password_hash)
 
 
 async def bind_role(server: AnyServer, role: str, user: str) -> None:

@@ -27,6 +27,7 @@ from nacos_core.migration.resource_keys import (
     GATEWAY_GROUPS,
     INTERNAL_GROUP,
     MCP_GROUPS,
+    UNKNOWN_SCOPE,
     holds_version,
     list_covering_keys,
 )
@@ -50,8 +51,8 @@ _OVER_TEMPLATE: Final = "it is a template on the target, which a copy would repl
 _UNCOMPARED: Final = "it is a template on the target, and stays: --finished compares it as clients get it"
 _INTERNAL_NOTE: Final = f"the group {INTERNAL_GROUP} is not copied: Nacos keeps its own state there"
 _UNREAD_NOTE: Final = (
-    "{}: some AI resources were not read. Their files stay behind, but MCP servers and the latest text of each prompt"
-    " are copied even if they are private. Copy from Nacos as an administrator, or from its whole database"
+    "{}: some AI resources were not read, and their files stay behind. Copy from Nacos as an administrator, or from "
+    "its whole database"
 )
 _OWNED: Final = "Nacos 3.3 and later do not take MCP servers as configurations: make this change in Nacos"
 _MAYBE_PRIVATE: Final = "it may belong to a private AI resource: the next run without --follow decides"
@@ -93,10 +94,17 @@ class ConfigCopier:
         self._hidden = source.hidden | hidden_attributes(target)
         self.skipped: set[tuple[str, str, str]] = set()
         """The configurations that store known AI resources: a namespace, and a key as ``resource_keys`` has them."""
+        self._public: set[tuple[str, str, str]] = set()
+        self._unread: set[str] = set()
+        """The namespaces with files of AI resources that the source does not list."""
 
     def skip(self, namespace: str, keys: Iterable[Key]) -> None:
         """Leave the configurations of an AI resource out of all copies."""
         self.skipped.update((namespace, *key) for key in keys)
+
+    def allow(self, namespace: str, keys: Iterable[Key]) -> None:
+        """Let the configurations of a known AI resource pass, unless they are skipped."""
+        self._public.update((namespace, *key) for key in keys)
 
     def is_skipped(self, namespace: str, key: Key) -> bool:
         """Return whether a configuration is copied in another form, or not at all."""
@@ -111,10 +119,22 @@ class ConfigCopier:
         return key[0] in MCP_GROUPS and await has_mcp_lifecycle(self._target, namespace)
 
     async def _may_be_private(self, namespace: str, key: Key) -> bool:
-        """Return whether a configuration has a scope, which ``--follow`` does not read."""
-        if not (self._options.is_following and key[0] in GATEWAY_GROUPS and isinstance(self._source, RunningServer)):
+        """Return whether a configuration has a scope that this run has not read. ``--follow`` reads none."""
+        if key[0] not in GATEWAY_GROUPS or self._options.unknown_scope == "public":
             return False
-        return await has_mcp_lifecycle(self._source.server, namespace)
+        if any((namespace, *each) in self._public for each in list_covering_keys(key)):
+            return False
+        if namespace in self._unread or not isinstance(self._source, RunningServer):
+            return namespace in self._unread
+        if self._options.is_following:
+            return await has_mcp_lifecycle(self._source.server, namespace)
+        return self._source.server_ids.get(namespace) is not None
+
+    def _note_unread(self, namespace: str, keys: Iterable[Key]) -> None:
+        is_unread = any(holds_version(key) and not self._has_resource(namespace, key) for key in keys)
+        if is_unread and self._source.kind != "nacos-core":
+            self._unread.add(namespace)
+            self._report.note(_UNREAD_NOTE.format(namespace))
 
     def _is_internal(self, key: Key) -> bool:
         """Return whether Nacos itself writes a configuration. Its name decides, since lists can omit resources."""
@@ -134,7 +154,9 @@ class ConfigCopier:
     async def copy(self, namespace: str) -> None:
         """Copy the configurations of a namespace."""
         there = await self.list_target(namespace)
-        async for page in self._source.list_configs(namespace):
+        pages = [page async for page in self._source.list_configs(namespace)]
+        self._note_unread(namespace, (key for page in pages for key in page))  # it concerns earlier pages too
+        for page in pages:
             await self.copy_listed(namespace, page, there)
 
     async def copy_listed(self, namespace: str, listed: dict[Key, Listed], there: dict[Key, Listed]) -> None:
@@ -144,9 +166,8 @@ class ConfigCopier:
         states = {key for key in listed if key[0] == INTERNAL_GROUP and self._is_internal(key)}
         if states:
             self._report.note(_INTERNAL_NOTE)
-        is_unread = any(holds_version(key) and not self._has_resource(namespace, key) for key in listed)
-        if is_unread and self._source.kind != "nacos-core":
-            self._report.note(_UNREAD_NOTE.format(namespace))
+        if self._options.is_following:
+            self._note_unread(namespace, listed)
         if self._ledger is not None:  # an emptied Nacos has its own state too
             self._ledger.seen["configurations", namespace].update(listed.keys() - states)
 
@@ -275,7 +296,7 @@ class ConfigCopier:
         elif await self.is_owned(namespace, config.key):
             self._refuse(namespace, config.key, _OWNED)
         elif await self._may_be_private(namespace, config.key):
-            self._refuse(namespace, config.key, _MAYBE_PRIVATE)
+            self._refuse(namespace, config.key, _MAYBE_PRIVATE if self._options.is_following else UNKNOWN_SCOPE)
         else:
             return [config]
         return []

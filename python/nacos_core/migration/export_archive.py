@@ -12,7 +12,7 @@ from nacos_core.domain.config.attributes import COLUMNS
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
 from nacos_core.formats.content_types import type_of_name
-from nacos_core.migration.resource_keys import GATEWAY_GROUPS
+from nacos_core.migration.resource_keys import GATEWAY_GROUPS, UNKNOWN_SCOPE
 
 _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}
 _KEY: Final = ("tenant_id", "group_id", "data_id")
@@ -43,8 +43,12 @@ def absent_attributes(unpacked: archive.Archive) -> frozenset[str]:
     return frozenset(name for name in names if not any(getattr(each, name) or None for each in unpacked.configs))
 
 
-def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Remark]:
-    """Yield the rows that a database would have for the configurations, and a remark for each other file."""
+def read_archive(unpacked: archive.Archive, namespace: str, *, is_public: bool = False) -> Iterator[Row | Remark]:
+    """Yield the rows that a database would have for the configurations, and a remark for each other file.
+
+    Args:
+        is_public: its MCP servers and prompts may be public. An archive has no scopes.
+    """
     for each in unpacked.configs:
         key: list[str | None] = [namespace, each.group, each.data_id]
         if each.data_id.startswith("cipher-") and not each.encrypted_data_key:
@@ -52,6 +56,9 @@ def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Re
             continue
         if each.values.lower() not in ("", "false"):
             yield Remark("configurations", f"{namespace}/{each.group}/{each.data_id}", _TEMPLATE)
+            continue
+        if each.group in GATEWAY_GROUPS and not is_public:
+            yield Remark("configurations", f"{namespace}/{each.group}/{each.data_id}", UNKNOWN_SCOPE)
             continue
         values = [
             *key,
@@ -62,8 +69,6 @@ def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Re
         yield Row("config_info", (*_KEY, "content", "type", *_COLUMNS.values()), values)
         if each.tags:
             yield Row("config_tags_relation", (*_KEY, "tag_name"), [*key, each.tags])
-    if any(each.group in GATEWAY_GROUPS for each in unpacked.configs):
-        yield Remark("", namespace, "an archive has no scopes: its MCP servers and prompts are public after the copy")
     for group, data_id, why in unpacked.refused:
         yield Remark("configurations", f"{namespace}/{group}/{data_id}", why)
     for entry in unpacked.unrecognized:

@@ -36,6 +36,8 @@ class Options(NamedTuple):
     """For objects that the source no longer has: "keep" removes none, and "remove" also those in doubt."""
     copies_templates: bool = False
     """Copy templates as they are. Both servers have named values."""
+    unknown_scope: str = ""
+    """For AI resources whose scope the source does not tell: "public" or "private". Empty: they are refused."""
 
 
 def are_agreed(source_digest: str, target_digest: str, base: Base | None) -> bool:

@@ -21,6 +21,7 @@ from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.inventory import list_held
 from nacos_core.migration.ledger import REMOVED_HERE, Ledger
 from nacos_core.migration.report import Report
+from nacos_core.migration.resource_keys import list_server_keys
 from nacos_core.migration.resources import (
     KIND,
     UNREADABLE,
@@ -40,9 +41,11 @@ _UNFINISHED: Final = "unfinished"
 _NO_OWNER: Final = ("", "-")
 _NO_REGISTRY: Final = "the target is Nacos, an older version, or runs with --ai off"
 _CHANGED: Final = "the target has another one, which no run left so (--overwrite replaces it)"
+_NO_SCOPE: Final = (
+    "the source does not tell its scope: copy from its database, or give --unknown-scope public or private"
+)
 _NOTES: Final = {
     "review": "versions of AI resources under review become drafts",
-    "scope": "Nacos does not tell the scope of some AI resources: they are public (`ai set --scope private`)",
     "private": "private AI resources have no configurations for gateways, and grants of Nacos stay behind (`ai grant`)",
 }
 
@@ -71,19 +74,35 @@ class ResourceCopier:
         for each in resources:
             for item in _items_of(namespace, each):
                 self._ledger.see(item)
+        resources = [each for each in resources if self._settle_scope(namespace, each)]
         has_registry = bool(resources) and await self._has_registry(namespace)
         for each in resources:
             # Without a registry, clients still read the configurations of a node, such as the latest prompts.
             if not each.is_served and (has_registry or self._source.kind != "nacos-core"):
                 self._configs.skip(namespace, each.storage())
+            elif each.is_served and each.server_id:
+                self._configs.allow(namespace, list_server_keys(each.server_id))
         if not has_registry:
             for each in resources:
                 await self._leave_behind(namespace, each)
             resources = []
         copies = [_Copy(self._target, namespace, each, self._report) for each in resources]
         await run_all(_Copy.look, copies)
+        if isinstance(self._source, RunningServer):  # Nacos has no scopes for those that it has not converted yet
+            for server_id in self._source.server_ids.get(namespace) or ():
+                self._configs.allow(namespace, list_server_keys(server_id))
         await self._configs.copy(namespace)
         await run_all(partial(self._copy, namespace), copies, _AT_ONCE_COUNT)
+
+    def _settle_scope(self, namespace: str, resource: Resource) -> bool:
+        """Give a resource the chosen scope if it has none. Return False if it is refused for want of a choice."""
+        if resource.scope is None and KINDS[resource.kind].default_scope == "PRIVATE":
+            if not self._options.unknown_scope:
+                self._report.add(KIND, "refused", _items_of(namespace, resource)[0].name, _NO_SCOPE)
+                self._configs.skip(namespace, resource.storage())
+                return False
+            resource.scope = self._options.unknown_scope.upper()
+        return True
 
     async def _leave_behind(self, namespace: str, resource: Resource) -> None:
         """Report a resource for a target that takes only configurations."""
@@ -268,20 +287,11 @@ class _Copy:
             await self._remote.request("PUT", description=description)
         return True
 
-    def _choose_scope(self, there: Any) -> str:
-        resource = self.resource
-        scope = resource.scope or "PUBLIC"
-        if resource.scope is None and KINDS[resource.kind].default_scope == "PRIVATE":
-            self._note(_NOTES["scope"])
-        if resource.owner in _NO_OWNER and there["owner"]:  # made without a login, so everybody saw it
-            return "PUBLIC"
-        if scope == "PRIVATE" and resource.grants is None:
-            self._note(_NOTES["private"])
-        return scope
-
     def _plan_settings(self, there: Any) -> Iterator[_Change]:
         resource = self.resource
-        wanted: dict[str, Any] = {"scope": self._choose_scope(there), "enabled": resource.enabled}
+        if resource.scope == "PRIVATE" and resource.grants is None:
+            self._note(_NOTES["private"])
+        wanted: dict[str, Any] = {"scope": resource.scope or "PUBLIC", "enabled": resource.enabled}
         if resource.owner not in _NO_OWNER:
             wanted["owner"] = resource.owner
         if resource.tags is not None:

@@ -21,6 +21,11 @@ INTERNAL_NAMESPACE: Final = "_nacos_internal_"
 MCP_GROUPS: Final = (VERSIONS_GROUP, SPECIFICATIONS_GROUP, TOOLS_GROUP, RESOURCES_GROUP)
 GATEWAY_GROUPS: Final = (*MCP_GROUPS, LATEST_GROUP)
 """Gateways read these. A node has only public resources there, and Nacos 3.3 also private ones."""
+UNKNOWN_SCOPE: Final = (
+    "it may belong to a private AI resource, and every reader would see it: copy from Nacos as an administrator, or "
+    "from its whole database. If it is public, give --unknown-scope public"
+)
+"""Why a configuration of those groups is refused if its resource is not known."""
 _PREFIXES: Final = {"prompt": "prompt__", "skill": "skill_", "agentspec": "agentspec__"}
 _MCP_ID_CHARACTERS: Final = 36
 """Each data id of an MCP server begins with its UUID."""

@@ -67,8 +67,7 @@ class Resource(msgspec.Struct):
     @property
     def is_served(self) -> bool:
         """Return whether its online versions are configurations on a nacos-core, too."""
-        is_private = self.scope == "PRIVATE" and self.owner not in ("", "-")
-        return self.kind == "mcp" and not is_private and self.enabled is not False
+        return self.kind == "mcp" and self.scope != "PRIVATE" and self.enabled is not False
 
     def storage(self) -> set[Key]:
         """Return the configurations that hold it on the source, as ``resource_keys`` names them."""
@@ -138,11 +137,14 @@ def digest_resource(found: Any) -> str:
     return hashlib.blake2b(msgspec.json.encode(found, order="sorted"), digest_size=12).hexdigest()
 
 
-async def load_resources(server: AnyServer, namespace: str) -> Found:
-    """Return the resources of a running server that the user sees."""
+async def load_resources(server: AnyServer, namespace: str) -> tuple[Found, set[str] | None]:
+    """Return the resources of a running server that the user sees, and ``_Nacos.server_ids``."""
     if server.version != 3:
-        return []
-    return await _load_own(server, namespace) if server.is_own else await _Nacos(server, namespace).load()
+        return [], None
+    if server.is_own:
+        return await _load_own(server, namespace), None
+    nacos = _Nacos(server, namespace)
+    return await nacos.load(), nacos.server_ids
 
 
 async def has_mcp_lifecycle(server: AnyServer, namespace: str) -> bool:
@@ -195,12 +197,15 @@ class _Nacos:
         self._found: Found = []
         self._agents: dict[str, Any] = {}
         """The agents of Nacos 3.3, whatever their protocol."""
+        self.server_ids: set[str] | None = None
+        """Of the MCP servers that the user sees. None: this release has no private ones."""
 
     async def load(self) -> Found:
         await self._add("agent", "agents", "agentName", self._note_agent)
         await self._add("agent", "a2a", "name", self._read_agent)
         self._found += [refuse(self._namespace, "agent", name, NEUTRAL_AGENT) for name in self._agents]
         if await has_mcp_lifecycle(self._server, self._namespace):
+            self.server_ids = set()
             await self._add("mcp", "mcp", "name", self._read_server)
         await self._add("prompt", "prompt", "promptKey", self._read_prompt)
         await self._add("skill", "skills", "name", partial(self._read_package, SKILL, "skillName"))
@@ -254,6 +259,7 @@ class _Nacos:
 
     async def _read_server(self, item: Any) -> Resource | None:
         get = partial(self._get, "mcp/version", mcpName=item["name"])
+        self.server_ids = {*(self.server_ids or ()), item["id"]}
 
         async def read(version: str) -> Files:
             found = await get(version=version)

@@ -88,6 +88,8 @@ class RunningServer:
         self.server = server
         self.kind = server.kind
         self.hidden = hidden_attributes(server)
+        self.server_ids: dict[str, set[str] | None] = {}
+        """By namespace, once ``resources`` has read it: see ``load_resources``."""
 
     async def namespaces(self) -> list[Namespace]:
         """Return the namespaces that were created. Clients can use others, too."""
@@ -140,7 +142,8 @@ class RunningServer:
 
     async def resources(self, namespace: str) -> Found:
         """Return the resources of the AI registry that the user sees."""
-        return await load_resources(self.server, namespace)
+        found, self.server_ids[namespace] = await load_resources(self.server, namespace)
+        return found
 
     async def accounts(self) -> Accounts:
         """Return users, roles and permissions."""

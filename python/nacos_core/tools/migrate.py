@@ -47,6 +47,7 @@ _MISSING_HELP: Final = (
     "what the source no longer has: also remove unchanged copies that the report named as in doubt, or keep "
     "everything on the target and stop naming it (default: remove only what is certain)"
 )
+_SCOPE_HELP: Final = "scope of the AI resources for which the source tells none (default: refuse them)"
 _NAMESPACE_HELP: Final = (
     "only this namespace, also if the source does not list it; may be repeated. For an export archive: the "
     f"namespace that gets its configurations ({DEFAULT_NAMESPACE})"
@@ -68,6 +69,7 @@ class _Options(NamedTuple):
     dry_run: bool
     overwrite: bool
     missing: str | None
+    unknown_scope: str | None
     history: int
     follow: bool
     finished: bool
@@ -87,6 +89,7 @@ class _Options(NamedTuple):
 @flag("--dry-run", help="change nothing, and print what a run would do")
 @flag("--overwrite", help="also replace what was changed on the target")
 @option("--missing", type=click.Choice(["remove", "keep"]), help=_MISSING_HELP)
+@option("--unknown-scope", type=click.Choice(["public", "private"]), help=_SCOPE_HELP)
 @option("--namespace", metavar="ID", multiple=True, help=_NAMESPACE_HELP)
 @option("--history", metavar="[COUNT]", default=0, alone=str(_HISTORY_COUNT), help=_HISTORY_HELP)
 @flag("--follow", help="then keep both servers in step, with all instances, until interrupted")
@@ -170,6 +173,7 @@ async def _migrate(out: Printer, args: _Options) -> int:
                     history_count=args.history,
                     missing=args.missing or "",
                     copies_templates=args.templates,
+                    unknown_scope=args.unknown_scope or "",
                 ),
                 random_bytes=os.urandom,
                 namespaces=args.namespace,
@@ -293,7 +297,8 @@ async def _open_archive(args: _Options, stack: AsyncExitStack, report: Report) -
         report.note(f"an archive does not name its namespace: it is {DEFAULT_NAMESPACE}, unless --namespace names one")
     unpacked = export_archive.unpack(Path(args.source))
     database = stack.enter_context(Database("an export archive", export_archive.absent_attributes(unpacked)))
-    await database.load(export_archive.read_archive(unpacked, (args.namespace or [DEFAULT_NAMESPACE])[0]))
+    namespace = (args.namespace or [DEFAULT_NAMESPACE])[0]
+    await database.load(export_archive.read_archive(unpacked, namespace, is_public=args.unknown_scope == "public"))
     return database
 
 
