@@ -223,8 +223,9 @@ def test_failed_condition_names_the_change_or_the_removal(client, terms):
         other = write()
         with pytest.raises(nacos_core.CasMismatch, match=f"by {other.id}$"):
             client.config.set("a", "3", cas_md5=md5, **terms)
-    client.config.publish("a", "as in Nacos", cas_md5=md5)
-    assert client.config.get("a").content == "as in Nacos"
+    with pytest.raises(nacos_core.CasMismatch, match="was removed"):
+        client.config.publish("a", "again", cas_md5=md5)
+    assert client.config.get("a") is None
 
 
 @pytest.mark.sweep(1)

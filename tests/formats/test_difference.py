@@ -1,16 +1,20 @@
-"""Differences of contents: they can be applied, and look like the output of ``diff -u``."""
+"""Differences of contents: only what has changed. Revealed, they can be applied like those of ``diff -u``."""
 
 from __future__ import annotations
 
 import difflib
-from functools import cache
+from functools import cache, partial
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core.formats.difference import DIFF_LINES_MAX, unified
+from nacos_core.formats import difference
+from nacos_core.formats.difference import DIFF_LINES_MAX
 from support.work import within_steps
+
+unified = partial(difference.unified, reveals=True)
+SECRET = "hunter-two-lantern"
 
 
 def patched(old: str, text: str) -> str:
@@ -91,3 +95,46 @@ def test_million_short_lines_are_not_split() -> None:
     text = within_steps(1000, unified, same + "a\n" * 1_000_000 + same, same + "b\n" + same, "old", "new")
     assert text.startswith("--- old\n+++ new\n@@ -999998,1000006 +999998,7 @@\n =\n =\n =\n-a\n")
     assert text.endswith("-a\n+b\n =\n =\n =\n")
+
+
+@given(TEXTS, TEXTS)
+def test_plain_difference_has_only_changed_lines(old: str, new: str) -> None:
+    text = difference.unified(old, new, "old", "new")
+    assert not any(line.startswith(" ") for line in text.splitlines())
+    assert patched(old, text) == new
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "added"),
+    [
+        ("jwt: §\npool: 5\n", "jwt: §\npool: 6\n", ["pool: 6"]),
+        ("jwt: §", "jwt: §\npool: 6", ["jwt: ...", "pool: 6"]),
+        ("jwt=§\r\n", "jwt=§\n", ["jwt=..."]),
+        ("jwt: §\n", "app:\n  jwt: §\n", ["app:", "  jwt: ..."]),
+        ("jwt: |\n  §==", "jwt: |\n  §==\npool: 6", ["  ...", "pool: 6"]),
+        ('{\n "jwt": "§"\n}', '{\n "jwt": "§",\n "pool": 6\n}', [' "jwt": ...,', ' "pool": 6']),
+        ('{"jwt":"§","pool":5}', '{"jwt":"§","pool":6}', ['{"jwt":...,"pool":6}']),
+        ('{"a":["§"],"h":"old-host"}', '{"a":["§"],"h":"new-host"}', ['{"a":[...],"h":"new-host"}']),
+        ("a: {jwt: §, pool: 5}", "a: {jwt: §, pool: 6}", ["a: {jwt: ..., pool: 6}"]),
+        ("a = {pool = 5, jwt = '§'}", "a = {pool = 6, jwt = '§'}", ["a = {pool = 6, jwt = ...}"]),
+        ("<a><jwt>§</jwt><p>5</p></a>", "<a><jwt>§</jwt><p>6</p></a>", ["<a><jwt>...</jwt><p>6</p></a>"]),
+        ('<a jwt="§" p="5"/>', '<a jwt="§" p="6"/>', ['<a jwt=... p="6"/>']),
+    ],
+)
+def test_unchanged_value_is_left_out(old: str, new: str, added: list[str]) -> None:
+    text = difference.unified(old.replace("§", SECRET), new.replace("§", SECRET), "old", "new")
+    assert SECRET not in text
+    assert [line[1:] for line in text.split("\n")[2:] if line.startswith("+")] == added
+
+
+def test_swapped_values_are_shown() -> None:
+    old, new = (
+        f"a:\n  host: {a}\nb:\n  port: 1\n  path: /\n  host: {b}\n" for a, b in (("first", "other"), ("other", "first"))
+    )
+    assert "..." not in difference.unified(old, new, "old", "new")
+
+
+def test_lines_that_are_not_compared_keep_their_values_back() -> None:
+    same = f"jwt: {SECRET}\n" + "".join(f"key{n}: value-{n}\n" for n in range(DIFF_LINES_MAX))
+    text = difference.unified(f"a: first\n{same}z: 1\n", f"a: second\n{same}z: 2\n", "old", "new")
+    assert (SECRET in text, "value-" in text, "+a: second\n" in text) == (False, False, True)

@@ -33,7 +33,8 @@ def test_commands_neither_print_nor_overwrite_it(tmp_path, monkeypatch, type):
     with stopped.server() as server:
         monkeypatch.setenv("NACOS_CORE_SERVER", server.url)
         server.config.publish("store.db.password", "hunter1", type=type)
-        assert "store.db.password" in str(type_in("config export --folder folder"))
+        assert "store.db.password" in type_in("config export --folder folder").err
+        assert type_in("config export --folder folder --reveal").code == 0
         server.config.publish("store.db.password", "hunter2", type=type)
         planned, listed = type_in("config plan folder"), type_in("config key list store.db.password")
         assert ("****** (changed)" in planned.out, listed.code) == (True, 1)

@@ -94,7 +94,7 @@ export function startRollout(changes: Json<"/nacos/v3/console/cs/apply">, plan: 
  * Publish a content, and return its rollout if it has one. `current` is the version to replace, or null. Raises an
  * `ApiError` with `isConflict` or code 410 if someone else was faster.
  *
- * The md5 does not cover attributes, so pass only those that the user wants to change. The others keep their values.
+ * Pass only the attributes that the user wants to change. The others keep their values.
  * Whether the content is a template is always sent, because it decides what the content means.
  */
 export async function publishContent(
@@ -112,7 +112,7 @@ export async function publishContent(
     const { type = version.type, ...others } = attributes;
     return startRollout({ publish: [{ ...wanted, type, attributes: others, revision: current?.revision ?? "" }] }, plan, terms);
   }
-  const condition = current ? { casMd5: current.md5 } : { createOnly: true };
+  const condition = current ? { casMd5: current.md5, revision: current.revision } : { createOnly: true };
   await api.post("/nacos/v3/console/cs/config", { ...wanted, ...attributes, ...condition, ...terms });
   return undefined;
 }

@@ -23,7 +23,7 @@ from nacos_core.client.reasons import explain_failure
 from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.client.session import GrpcResponse, Requests, Session
 from nacos_core.common.latest_value import LatestValue
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, KEEP_BASE_HEADER
 from nacos_core.common.tags import join_tags
 from nacos_core.domain.config.contents import NO_CONTENT_MD5, read_content
 from nacos_core.domain.config.reports import REASON_CHARACTERS_MAX
@@ -154,7 +154,8 @@ class ConfigClient:
         """Publish a configuration and return the MD5 of ``content``.
 
         Args:
-            cas_md5: publish only if the current content has this MD5 or does not exist; empty: always publish.
+            cas_md5: publish only if the current content has this MD5; empty: always publish. A removed
+                configuration fails the condition, except at Nacos.
             create_only: publish only if the configuration does not exist.
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
             type, description, application, tags, schema: None keeps the current value, an empty text removes it (a type
@@ -179,6 +180,7 @@ class ConfigClient:
             raise SettingsError(str(error)) from None
         if create_only and cas_md5:
             raise SettingsError("cas_md5 and create_only cannot be combined: cas_md5 updates, create_only creates")
+        headers = {KEEP_BASE_HEADER: "true"} if cas_md5 else None
         cas_md5 = NO_CONTENT_MD5 if create_only else cas_md5
         tags = join_tags(tags)
         more = {"type": type, "desc": description, "appName": application, "config_tags": tags, "schema": schema}
@@ -195,7 +197,9 @@ class ConfigClient:
             "additionMap": {name: value for name, value in more.items() if value is not None},
         }
         try:
-            await self._requests.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
+            await self._requests.request(
+                "ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False, more_headers=headers
+            )
         except ClientError as error:
             if isinstance(error, CasMismatch) and not create_only:
                 raise

@@ -93,7 +93,13 @@ class Requests(Protocol):
     """A session, or its fallback to HTTP."""
 
     async def request[Response: GrpcResponse](
-        self, type: str, fields: object, response_type: type[Response], *, is_repeatable: bool = True
+        self,
+        type: str,
+        fields: object,
+        response_type: type[Response],
+        *,
+        is_repeatable: bool = True,
+        more_headers: Mapping[str, str] | None = None,
     ) -> Response:
         """Send a request, and return the response."""
 

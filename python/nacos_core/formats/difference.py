@@ -1,5 +1,10 @@
-"""Differences between two contents in the unified format. The work is bounded, whatever the lines are."""
+"""Differences between two contents in the unified format. The work is bounded, whatever the lines are.
 
+Masking only guesses which values are passwords. So a difference shows nothing that has not changed, unless a person
+has asked to reveal it.
+"""
+
+import re
 from collections import defaultdict
 from collections.abc import Iterator
 from difflib import Match, SequenceMatcher
@@ -10,6 +15,21 @@ DIFF_LINES_MAX: Final = 10_000
 
 _CONTEXT_LINES: Final = 3
 _NO_LINE_END: Final = "\n\\ No newline at end of file\n"
+_OMITTED: Final = "..."
+
+_LINE: Final = re.compile(
+    r"""^[ \t]*+(?P<setting>(?:[\w."'<@\[\] -]{1,80}+[:=>][ \t]*+(?!=))?(?P<value>.*[^\s,]))""", re.M
+)
+_SETTING_IN_LINE: Final = re.compile(
+    r"""(?P<setting>(?:"[^"\n]{0,80}+"\s*+:\s*+|(?<![\w.-])[\w.-]++[ \t]*+[:=][ \t]*+|<[\w.:-]++>)?(?P<value>
+        (?<!\\)"(?:[^"\\\n]|\\.)*+"
+        | (?:(?<=[:=])|(?<=[:=][ ]))(?:'[^'\n]*+'|[^\s,{}\[\]"':=]++(?=[ ]?\}|,\s*+["']?[\w.-]++["']?[ ]?[:=]))
+        | (?<=\w>)[^<>\n]++(?=</)
+    ))""",
+    re.VERBOSE,
+)
+"""A value in a line that may have several: in JSON, in a flow of YAML, in a table of TOML, or in XML."""
+_is_harmless = re.compile(r"""["']?(?:.{0,4}|false|\*{6})["']?|[\w."' -]+:[ {\[]*|</?[\w.:-]+>""").fullmatch
 
 
 def content_name(data_id: str, event_id: object, operation: str) -> str:
@@ -20,19 +40,24 @@ def content_name(data_id: str, event_id: object, operation: str) -> str:
     return f"{data_id} {'after' if operation.strip() == 'I' else 'before'} event {event_id}"
 
 
-def unified(old: str, new: str, old_name: str, new_name: str) -> str:
-    """Return the differences as ``diff -u`` prints them; empty if the contents are equal.
+def unified(old: str, new: str, old_name: str, new_name: str, *, reveals: bool = False) -> str:
+    """Return the changed lines as ``diff -U0`` prints them; empty if the contents are equal.
+
+    Values that only share a changed line, or whose line only gets another end or indentation, become ``...``.
 
     Common lines at the beginning and the end are skipped first. If more than ``DIFF_LINES_MAX`` lines remain on
     either side, they are not compared: all old lines are shown as removed and all new ones as added.
+
+    Args:
+        reveals: omit nothing, and add the context of ``diff -u``, so that ``patch`` takes the result.
     """
     if old == new:
         return ""
     start, end = _find_common_ends(old, new)
-    before, after = _last_lines(start), _first_lines(end)
+    before, after = (_last_lines(start), _first_lines(end)) if reveals else ("", "")
     removed, added = (each[len(start) : len(each) - len(end)] for each in (old, new))
     write = _write_replacement if max(_count_lines(removed), _count_lines(added)) > DIFF_LINES_MAX else _write_hunks
-    hunks = write(_count_lines(start) - _count_lines(before), before, removed, added, after)
+    hunks = write(_count_lines(start) - _count_lines(before), before, removed, added, after, reveals=reveals)
     return "".join((f"--- {old_name}\n+++ {new_name}\n", *hunks))
 
 
@@ -74,22 +99,48 @@ def _lines(text: str) -> list[str]:
     return [*ended, lines[-1]] if lines[-1] else ended
 
 
-def _write_replacement(first: int, before: str, removed: str, added: str, after: str) -> Iterator[str]:
+def _write_replacement(
+    first: int, before: str, removed: str, added: str, after: str, *, reveals: bool
+) -> Iterator[str]:
     """Yield one hunk. It never splits the texts, because millions of short lines would exhaust the memory."""
     end = first + _count_lines(before) + _count_lines(after)
     yield f"@@ -{_range(first, end + _count_lines(removed))} +{_range(first, end + _count_lines(added))} @@\n"
-    yield from map(_mark, " -+ ", (before, removed, added, after), strict=True)
+    changed = (removed, added) if reveals else _omit_unchanged(removed, added)
+    yield from map(_mark, " -+ ", (before, *changed, after), strict=True)
 
 
-def _write_hunks(first: int, before: str, removed: str, added: str, after: str) -> Iterator[str]:
+def _write_hunks(first: int, before: str, removed: str, added: str, after: str, *, reveals: bool) -> Iterator[str]:
     old, new = (_lines(before + each + after) for each in (removed, added))
-    for group in _Steps(old, new, _count_lines(before), _count_lines(after)).get_grouped_opcodes(_CONTEXT_LINES):
+    steps = _Steps(old, new, _count_lines(before), _count_lines(after))
+    for group in steps.get_grouped_opcodes(_CONTEXT_LINES if reveals else 0):
         (_, old_first, _, new_first, _), (_, _, old_end, _, new_end) = group[0], group[-1]
         yield f"@@ -{_range(first + old_first, first + old_end)} +{_range(first + new_first, first + new_end)} @@\n"
         for kind, old_from, old_to, new_from, new_to in group:
-            yield _mark(" " if kind == "equal" else "-", "".join(old[old_from:old_to]))
-            if kind != "equal":
-                yield _mark("+", "".join(new[new_from:new_to]))
+            texts = "".join(old[old_from:old_to]), "".join(new[new_from:new_to])
+            if kind == "equal":
+                yield _mark(" ", texts[0])
+            else:
+                yield from map(_mark, "-+", texts if reveals else _omit_unchanged(*texts), strict=True)
+
+
+def _omit_unchanged(removed: str, added: str) -> tuple[str, str]:
+    """Omit the values of the settings that both sides of a hunk have, in the same order."""
+    for pattern in (_LINE, _SETTING_IN_LINE) if removed and added else ():
+        old, new = ([it for it in pattern.finditer(each) if not _is_harmless(it["value"])] for each in (removed, added))
+        old_settings, new_settings = ([it["setting"] for it in each] for each in (old, new))
+        if max(len(old), len(new)) > DIFF_LINES_MAX:
+            both = set(old_settings).intersection(new_settings)
+            old, new = ([it for it in each if it["setting"] in both] for each in (old, new))
+        else:
+            common = list(find_common_lines(old_settings, new_settings))
+            old, new = [old[at] for at, _ in common], [new[at] for _, at in common]
+        removed, added = _omit(removed, old), _omit(added, new)
+    return removed, added
+
+
+def _omit(text: str, settings: list[re.Match[str]]) -> str:
+    edges = [0, *(edge for each in settings for edge in each.span("value")), len(text)]
+    return _OMITTED.join(text[start:end] for start, end in zip(edges[::2], edges[1::2], strict=True))
 
 
 def _mark(mark: str, text: str) -> str:

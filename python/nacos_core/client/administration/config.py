@@ -111,10 +111,20 @@ class Configurations(ConfigClient):
         return await self._session.remote.configs.event(data_id, event, group=group)
 
     async def diff(
-        self, data_id: str, old: AnyChange, new: AnyChange | None = None, *, group: str = DEFAULT_GROUP
+        self,
+        data_id: str,
+        old: AnyChange,
+        new: AnyChange | None = None,
+        *,
+        group: str = DEFAULT_GROUP,
+        reveal: bool = False,
     ) -> str:
-        """Compare the contents of two events, or that of one with the current content, as ``diff -u`` does."""
-        return await self._one(data_id, group).compare(old, new)
+        """Compare the contents of two events, or that of one with the current content.
+
+        The result has only the changed lines, with masks for passwords. With ``reveal``, it is that of ``diff -u``, and
+        the audit log records this.
+        """
+        return await self._one(data_id, group).compare(old, new, reveals=reveal)
 
     @submittable
     async def set(
@@ -272,12 +282,17 @@ class Configurations(ConfigClient):
         return await archives.load(self._session.remote.on(terms, has_message=False), Path(file), policy, progress)
 
     async def export_folder(
-        self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False
+        self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False, reveal: bool = False
     ) -> "ExportedFolder":
-        """Write all namespaces, or one, as files for ``apply``. ``prune`` deletes the files that the server lacks."""
+        """Write all namespaces, or one, as files for ``apply``. ``prune`` deletes the files that the server lacks.
+
+        Raises:
+            ConfigRefused: the folder would get a password, and ``reveal`` is not set. Nothing was written.
+        """
         from nacos_core.client.administration.folders.export import export
 
-        return await self._session.remote.explain(export(self._session.remote, Path(folder), namespace, prunes=prune))
+        remote = self._session.remote
+        return await remote.explain(export(remote, Path(folder), namespace, prunes=prune, reveals=reveal))
 
     async def plan(self, folder: str | os.PathLike[str], **scope: Unpack[Scope]) -> "Plan":
         """Return the differences between a folder and the server, with all mistakes. Change nothing."""

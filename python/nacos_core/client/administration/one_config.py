@@ -21,6 +21,7 @@ from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.references import find_reference, list_references
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of, type_of_name
+from nacos_core.formats.difference import content_name, unified
 from nacos_core.results.config import AttachedSchema, Delivery, HistoryEvent, ListedEvent, StoredConfig
 
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
@@ -106,20 +107,30 @@ class OneConfig:
             return list(await self._admin.request("GET", _CHANGES, self._key))
         return None
 
-    async def compare(self, old: AnyChange, new: AnyChange | None) -> str:
+    async def compare(self, old: AnyChange, new: AnyChange | None, *, reveals: bool) -> str:
         """Return the difference between two events, or between one and the present."""
-        old, now = await self.find_event(old), None
+        old = await self.find_event(old)
         new = None if new is None else await self.find_event(new)
-        if new is None:  # clients get a template filled in, with its secrets, but the history has it as it is stored
-            is_own = await self._list_changes() is not None
-            now = (
-                await read_stored(self._remote, self._data_id, self._group)
-                if is_own
-                else await self._plain.get(self._data_id, group=self._group)
+        if await self._list_changes() is None:
+            now = await self._plain.get(self._data_id, group=self._group) if new is None else None
+            return await self._remote.configs.difference(
+                self._data_id, old, new, now.content if now else "", group=self._group, reveals=reveals
             )
-        return await self._remote.configs.difference(
-            self._data_id, old, new, now.content if now else "", group=self._group
-        )
+        # Only the server knows the named secrets, and records a reveal.
+        old_version, old_name = await self._name_version(old)
+        new_version, new_name = await self._name_version(new)
+        query = {"old": old_version, "new": new_version, "secrets": "reveal" if reveals else "hide"}
+        pair = await self._remote.send("GET", effects.PAIR_PATH, **self._key, **query)
+        before, after = (pair[side]["content"] if pair[side] else "" for side in ("old", "new"))
+        return unified(before, after, old_name, new_name, reveals=reveals)
+
+    async def _name_version(self, event_id: str | None) -> tuple[str, str]:
+        """Return the names of the version that an event shows: for the server, and for people. None: the present."""
+        if event_id is None:
+            return "current" if await self._read_current() else "", f"{self._data_id} now"
+        operation = (await self._remote.configs.event(self._data_id, event_id, group=self._group)).operation
+        version = f"{'after' if operation == 'I' else 'before'}:{event_id}"
+        return version, content_name(self._data_id, event_id, operation)
 
     async def publish(self, wanted: Publication) -> Change[str]:
         """Publish a version, and warn of all that keeps it from its clients."""

@@ -8,6 +8,8 @@ from contextlib import aclosing, contextmanager, suppress
 from functools import partial
 from typing import IO, Any, Final, Literal, TypeAlias
 
+import anyio.to_thread
+
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
 from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi, ReadBody
@@ -16,6 +18,7 @@ from nacos_core.client.http.requests import Request
 from nacos_core.client.http.transfers import Download, build_upload
 from nacos_core.client.paging import read_pages
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.formats.content_types import type_of_name
 from nacos_core.formats.difference import content_name, unified
 from nacos_core.results.config import FoundConfig, HistoryEvent
 
@@ -149,8 +152,10 @@ class ConfigRoutes:
         md5 = done.get("md5")
         return None if md5 is None else str(md5)
 
-    async def difference(self, data_id: str, old: str, new: str | None, now: str, *, group: str = DEFAULT_GROUP) -> str:
-        """Return the difference between the contents of two events, in the format of ``diff -u``.
+    async def difference(
+        self, data_id: str, old: str, new: str | None, now: str, *, group: str = DEFAULT_GROUP, reveals: bool = False
+    ) -> str:
+        """Return the difference between the contents of two events. It masks the passwords that a client recognizes.
 
         Args:
             new: None: compare with ``now``, the current content.
@@ -159,9 +164,13 @@ class ConfigRoutes:
             NotFound: the configuration has no such event.
             Unreachable, ServerRefused.
         """
+        from nacos_core.formats.masking.hiding import hide_pair  # it takes long to import
+
         before, before_name = await self._load_version(data_id, old, group)
         after, after_name = (now, f"{data_id} now") if new is None else await self._load_version(data_id, new, group)
-        return unified(before, after, before_name, after_name)
+        if not reveals:
+            before, after = await anyio.to_thread.run_sync(hide_pair, before, after, type_of_name(data_id), data_id)
+        return unified(before, after, before_name, after_name, reveals=reveals)
 
     async def _load_version(self, data_id: str, id: str, group: str) -> tuple[str, str]:
         event = await self.event(data_id, id, group=group)

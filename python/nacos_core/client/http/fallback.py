@@ -15,6 +15,7 @@ from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unrea
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, GrpcResponse, Session
+from nacos_core.common.names import KEEP_BASE_HEADER
 from nacos_core.domain.config.reports import ABILITY
 from nacos_core.errors import CasMismatch, OutcomeUnknown
 
@@ -107,7 +108,7 @@ class Fallback:
     ) -> Response:
         remote = self._remote
         if remote and type in _ADMIN_METHODS:
-            options |= {"more_headers": remote.headers}
+            options |= {"more_headers": remote.headers | (options.get("more_headers") or {})}
         response = await Session.request(self._session, type, fields, response_type, **options)
         if remote and response.change is not None:
             remote.keep_receipt(response.change)
@@ -183,7 +184,7 @@ async def _read_config(response: "HttpResponse") -> Fields:
 
 async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
     form = _config_names(fields) | {"content": fields["content"]} | fields["additionMap"]
-    headers = {"casMd5": fields["casMd5"]} if fields["casMd5"] else {}
+    headers = {"casMd5": fields["casMd5"], KEEP_BASE_HEADER: "true"} if fields["casMd5"] else {}
     if headers:
         await _check_ignored_condition(admin, fields)
     try:

@@ -69,7 +69,7 @@ def _compare_contents(
         before, after = hiding.hide_pair(
             before, after, new.fields.get("type", old_type), data_id, old_type, known=known
         )
-    return unified(before, after, f"{data_id} before", f"{data_id} after")
+    return unified(before, after, f"{data_id} before", f"{data_id} after", reveals=reveals)
 
 
 def _compare_values(edit: Edit, reveals: bool, known: Collection[str]) -> str:
@@ -86,7 +86,7 @@ def _compare_values(edit: Edit, reveals: bool, known: Collection[str]) -> str:
         if is_changed and before == after:
             after = f"{after} (changed)"
     lines = ("" if text is None else f"{text}\n" for text in (before, after))
-    return unified(next(lines), next(lines), f"{name} before", f"{name} after")
+    return unified(next(lines), next(lines), f"{name} before", f"{name} after", reveals=reveals)
 
 
 def _compare_resources(edit: Edit, reveals: bool, known: Collection[str]) -> str:
@@ -100,7 +100,8 @@ def _compare_resources(edit: Edit, reveals: bool, known: Collection[str]) -> str
         if not reveals:
             before, after = hiding.hide_pair(before, after, "", "", known=known)
         names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
-        parts.append(unified(before, after, *names) or "--- {}\n+++ {}\n".format(*names))  # an empty file has no lines
+        difference = unified(before, after, *names, reveals=reveals)
+        parts.append(difference or "--- {}\n+++ {}\n".format(*names))  # an empty file has no lines
     return "".join(parts)
 
 

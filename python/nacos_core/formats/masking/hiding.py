@@ -93,8 +93,15 @@ def hidden_difference(
     known: Collection[str] = (),
     find: Finder | None = None,
 ) -> str:
-    """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
+    """Return the changed lines, without secrets; empty if the contents are equal."""
     return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known, find), old_name, new_name)
+
+
+def adds_secret(old: str, new: str, type: str, data_id: str, known: Collection[str] = ()) -> bool:
+    """Return whether a new content has a secret that the old one has not."""
+    if old == new or not (secrets := {each.value for each in _find(new, type, data_id, known)}):
+        return False
+    return not secrets <= {each.value for each in _find(old, type, data_id, known)}
 
 
 def locate(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:

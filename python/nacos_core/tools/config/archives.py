@@ -39,6 +39,7 @@ _POLICIES: Final = click.Choice(["abort", "skip", "overwrite"])
 @option("--data-id", default="", help="only configurations with this data id")
 @flag("--prune", help="delete the folder's configurations that the server lacks")
 @flag("--finished", help="fill in the templates of an archive, as for Nacos; it then has secrets, and is audited")
+@flag("--reveal", help="write passwords into the folder; the audit log records this")
 @unused_cache_option
 @connected(passes=["namespace"])
 def export(
@@ -49,10 +50,11 @@ def export(
     namespace: str | None,
     prune: bool,
     finished: bool,
+    reveal: bool,
     **filters: str,
 ) -> int:
     """Export a namespace to an archive, or all namespaces to a folder."""
-    if file is not None and folder is None and not prune:
+    if file is not None and folder is None and not (prune or reveal):
         if file.is_dir():
             raise SettingsError(
                 f"{file} is a folder: give the name of a file, or --folder {quote(str(file))} for single files"
@@ -64,12 +66,12 @@ def export(
             out.result({"file": str(file), "bytes": count}, f"{file}: {count} bytes")
         return DONE
     if file is not None or folder is None:
-        raise SettingsError("give either FILE for an archive, or --folder DIR; --prune belongs to --folder")
+        raise SettingsError("give either FILE for an archive, or --folder DIR; --prune and --reveal belong to --folder")
     if finished:
         raise SettingsError("a folder has templates and never secrets: --finished belongs to an archive")
     if any(filters.values()):
         raise SettingsError("--folder writes whole namespaces: omit --group and --data-id")
-    done = client.config.export_folder(folder, namespace=namespace, prune=prune)
+    done = client.config.export_folder(folder, namespace=namespace, prune=prune, reveal=reveal)
     fields = {"folder": str(folder), "namespaces": done.namespaces, "count": done.count}
     out.result(fields, f"{folder}: {done.count} configurations of {', '.join(done.namespaces)}")
     return DONE if done.is_complete else REFUSED

@@ -232,10 +232,13 @@ def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group:
 @data_id_argument
 @argument("old", type=_EVENT, help=_EVENT_HELP)
 @argument("new", type=_EVENT, required=False, help="another one (default: the current content)")
+@flag("--reveal", help="show passwords and the lines around, as `patch` needs them; the audit log records this")
 @in_group()
-def compare(out: Printer, client: BlockingClient, data_id: str, group: str, old: str, new: str | None) -> None:
-    """Compare a version of the history with another one, or with the current content. Passwords are not masked."""
-    text = client.config.diff(data_id, old, new, group=group)
+def compare(
+    out: Printer, client: BlockingClient, data_id: str, group: str, old: str, new: str | None, reveal: bool
+) -> None:
+    """Compare a version of the history with another one, or with the current content."""
+    text = client.config.diff(data_id, old, new, group=group, reveal=reveal)
     if out.is_for_person:
         out.patch(text.split("\n")[:-1])
     else:

@@ -388,8 +388,8 @@ def test_export_has_no_differences_and_copies_everything(server: nacos_core.test
         server.config.publish(f"content-{number}.json", content, type="text", application="app")
     server.config.publish("cipher-a", "AAAA", encrypted_data_key="key", namespace="never-created")
     before = read_all(server.url)
-    for _ in range(2):
-        assert (folder.run("export"), "2 of the files have secrets" in folder.errors) == (0, True)
+    for options in (["--reveal"], []):
+        assert (folder.run("export", *options), folder.errors) == (0, "")
         assert (folder.run("plan", "--prune", "--exit-code"), folder.errors) == (0, "")
     assert (folder.path / "configs/DEFAULT_GROUP/a:b").read_text() == "name 9"
     with stopped.server(seeds=folder.path) as seeded, stopped.server() as empty:

@@ -346,6 +346,8 @@ def test_events_are_compared(node: NodeThread) -> None:
         text = config.v3(f"{path}/diff", **{"from": made}).json["data"]
         assert text.startswith(f"--- {config.data_id} after event {made}\n+++ {config.data_id} now\n")
         text = config.v3(f"{path}/diff", **{"from": newest}).json["data"]
+        assert text.endswith("@@ -2 +2 @@\n-2\n+3\n")
+        text = config.v3(f"{path}/diff", **{"from": newest}, secrets="reveal").json["data"]
         assert text.endswith("@@ -1,3 +1,3 @@\n a\n-2\n+3\n b\n")
         assert config.v3(f"{path}/diff", **{"from": newest, "to": newest}).json["data"] == ""
 

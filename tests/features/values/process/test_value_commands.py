@@ -175,7 +175,7 @@ def test_secret_is_in_no_output_and_no_url(nacos: Commands, monkeypatch: pytest.
     printed = nacos.ok("value", "set", "db.password", "--secret", stdin=f"{SECRET}2".encode())
     nacos.ok("config", "set", "app.yaml", f"{TEMPLATE}more: 1\n")
     event = nacos.run("config", "history", "app.yaml", "--json").json()[0]["id"]
-    assert nacos.ok("config", "diff", "app.yaml", event).endswith(" word: ${{ db.password }}\n+more: 1\n")
+    assert nacos.ok("config", "diff", "app.yaml", event).endswith(" @@\n+more: 1\n")
     for command in (
         *(("value", each, "db.password") for each in ("show", "history")),
         *(("config", "get", "app.yaml", *each) for each in (("--template",), ("--event", event))),

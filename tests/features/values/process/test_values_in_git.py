@@ -206,7 +206,7 @@ def test_plan_hides_named_secrets_and_suspicious_values(team: Team) -> None:
 
 def test_export_names_a_plain_file_with_a_named_secret(team: Team) -> None:
     team.ok("config", "set", "old.txt", f"greet {SECRET}dev", "--namespace", "dev")
-    assert "before you commit dev/DEFAULT_GROUP/old.txt\n" in team.run("config", "export", "--folder", team.path).err
+    assert "passwords: dev/DEFAULT_GROUP/old.txt." in team.refused("config", "export", "--folder", team.path)
 
 
 def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None:

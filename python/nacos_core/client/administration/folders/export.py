@@ -2,9 +2,10 @@
 
 import os
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
 from typing import TypeAlias
 
@@ -24,7 +25,7 @@ from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, names
 from nacos_core.common.windows_names import is_reserved
 from nacos_core.domain.config import archive, metadata_yaml
 from nacos_core.domain.config.attributes import by_api_name
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import ConfigRefused, InvalidParameter
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import ExportedFolder
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
@@ -35,7 +36,7 @@ from nacos_core.system.platforms import PLATFORM
 _Item: TypeAlias = dict[str, str | None]
 
 _SUSPECTS_COUNT = 20
-"""The search for secrets is slow, and the warning names only a few files. So it ends when it has found this many."""
+"""The search for secrets is slow, and the refusal names only a few files. So it ends when it has found this many."""
 _WINDOWS_PATH_CHARACTERS_MAX = 247
 """Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
 
@@ -47,10 +48,11 @@ class _Read:
     configs: dict[str, dict[Key, Current]] = field(default_factory=dict)
     values: dict[str, dict[str, SeedValue]] = field(default_factory=dict)
     """Both by namespace."""
-    with_secrets: set[Key] = field(default_factory=set)
+    known: dict[Key, set[str]] = field(default_factory=dict)
+    """The texts of secrets that the server has found in contents."""
 
 
-async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool) -> ExportedFolder:
+async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, reveals: bool) -> ExportedFolder:
     """Write all namespaces, or only one. Nothing is written until all are read."""
     checkout.check_root(root)
     folder = _read_target(root)
@@ -64,17 +66,18 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool) 
         checkout.check_no_links(base, root)
     if only is not None:
         await _refuse_unknown_namespace(remote, only, read)
+    if reveals:
+        await _record_reveal(server, read)
+    else:
+        _refuse_passwords(folder, read)
 
     count = 0
     for namespace, current in read.configs.items():
         written = _export_namespace(folder, namespace, read, prunes=prunes)
         count += len(written)
         is_complete &= len(written) == len(current)
-        _search_secrets(written, read.with_secrets)
     for base in common:
         is_complete &= _write_common(server, folder, base, read.configs, prunes=prunes)
-    if read.with_secrets:
-        _warn_of_secrets(read)
     return ExportedFolder(list(read.configs), count, is_complete)
 
 
@@ -99,7 +102,7 @@ async def _read_values(remote: Remote, read: _Read) -> None:
             continue
         read.values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
         if any(it.is_secret for it in listed):
-            read.with_secrets.update(await find_secret_texts(remote.admin, each))
+            read.known |= await find_secret_texts(remote.admin, each)
 
 
 def _drop_impossible(folder: SeedFolder, found: dict[str, dict[Key, Current]]) -> bool:
@@ -130,20 +133,45 @@ def _export_namespace(folder: SeedFolder, namespace: str, read: _Read, *, prunes
     return configs
 
 
-def _search_secrets(configs: dict[Key, Config], with_secrets: set[Key]) -> None:
-    for key, config in configs.items():
-        if len(with_secrets) >= _SUSPECTS_COUNT:
-            return
-        if hiding.hide(config.content, config.type, config.data_id) != config.content:
-            with_secrets.add(key)
+def _refuse_passwords(folder: SeedFolder, read: _Read) -> None:
+    """Git never forgets a password. One that its file has already is no reason to refuse."""
+    files = list(islice(_find_files_with_passwords(folder, read), _SUSPECTS_COUNT))
+    values = [
+        f"{namespace}/{name}"
+        for namespace, named in read.values.items()
+        for name, value in sorted(named.items())
+        if value.text
+        and value.text != folder.seeds.values.get((namespace, name), SeedValue(None)).text
+        and hiding.hide_value(name, value.text) != value.text
+    ]
+    if not (files or values):
+        return
+    findings, remedies = [], []
+    if files:
+        findings.append(name_some(files) + (" at least" if len(files) == _SUSPECTS_COUNT else ""))
+        where = "" if read.values else ", at a server of nacos-core,"
+        remedies.append(f"`nacos-core value extract`{where} moves passwords into secrets, which stay on the server")
+    if values:
+        findings.append(f"the plain values {name_some(values)}")
+        remedies.append("`nacos-core value set NAME --secret` makes a value a secret")
+    remedies.append(f"{option('--reveal', 'reveal=True')} writes them into the folder")
+    why = f"these have passwords, or settings that look like passwords: {'; '.join(findings)}"
+    raise ConfigRefused(f"nothing was written, because {why}. {'; '.join(remedies)}")
 
 
-def _warn_of_secrets(read: _Read) -> None:
-    remedy = "check the lines that `nacos-core value extract --dry-run` names" if read.values else "check them"
-    names = name_some(sorted(map("/".join, read.with_secrets)))
-    more = " or more" if len(read.with_secrets) >= _SUSPECTS_COUNT else ""
-    finding = f"{len(read.with_secrets)}{more} of the files have secrets, or settings that look like secrets"
-    warn(f"{finding}: {remedy} before you commit {names}")
+def _find_files_with_passwords(folder: SeedFolder, read: _Read) -> Iterator[str]:
+    for current in read.configs.values():
+        for key, (config, _, _) in sorted(current.items()):
+            old = folder.seeds.configs[key].content if key in folder.seeds.configs else ""
+            if hiding.adds_secret(old, config.content, config.type, key[2], read.known.get(key, ())):
+                yield "/".join(key)
+
+
+async def _record_reveal(server: AnyServer, read: _Read) -> None:
+    """The contents are here already, but the audit log must name those with passwords."""
+    if server.is_own:
+        keys = (key for current in read.configs.values() for key in current)
+        await server.admin.read_many(plan.VERSION_PATH, [plan.query_of(key) | {"secrets": "reveal"} for key in keys])
 
 
 def write_new_folder(root: Path, configs: dict[Key, Config], values: dict[ValueKey, SeedValue]) -> bool:

@@ -104,7 +104,7 @@ class Step(NamedTuple):
         contents = old.content, new.content
         if not is_revealed:
             contents = hiding.hide_pair(*contents, new.type or old.type, self.key[2], old.type, self.known)
-        return unified(*contents, f"server/{self.name}", f"folder/{self.name}")
+        return unified(*contents, f"server/{self.name}", f"folder/{self.name}", reveals=is_revealed)
 
 
 @dataclass(slots=True)

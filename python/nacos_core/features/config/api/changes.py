@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.config.gray_terms import TAGV2, Terms, parse_tagv2, parse_terms
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import CasMismatch, NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.bulk_writes import apply_bulk
 from nacos_core.features.config.api.parameters import (
@@ -22,6 +23,7 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.requests import admit_publication, build_remove_command
+from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
@@ -115,6 +117,7 @@ class PublishedConfig(Parameters):
     gray_terms: Terms | None = GRAY_TERMS
     type: str = text("type", "Type: text, json, xml, yaml, html, properties or toml.")
     cas_md5: str = CAS_MD5
+    revision: str = text("revision", "With `casMd5`: publish only if the attributes have not changed either.")
     create_only: bool = flag("createOnly", "Fail with code 410 if the configuration exists.")
     encrypted_data_key: str = text("encryptedDataKey", "Key with which a client has encrypted the content.")
     attributes: dict[str, str | None] = composed(
@@ -183,6 +186,11 @@ def _publish(call: Call, asked: PublishedConfig) -> Deferred:
         message=asked.message,
     )
     command = admit_publication(call.context, call.request, publication, terms)
+    if asked.revision:
+        if terms is not None or asked.cas_md5 in ("", NO_CONTENT_MD5):
+            raise RequestError(400, VALIDATION, "Parameter 'revision' needs 'casMd5', and no gray release.")
+        if revision_of(call.context.hub.configs.get(*asked.key)) != asked.revision:
+            raise CasMismatch
     if call.draft is not None:
         call.draft.sent_attributes = asked.attributes | {"type": asked.type}
     return call.propose(

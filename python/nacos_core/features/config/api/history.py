@@ -1,5 +1,6 @@
 """Endpoints of the history of configurations (protocol/http.md sections 3, 5 and 6), and our own to roll back."""
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core, limits
@@ -10,6 +11,7 @@ from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
+from nacos_core.features.config.api.viewing import SECRETS, Secrets, show
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.formats.difference import content_name, unified
@@ -197,6 +199,7 @@ class Difference(Parameters):
     key: Key = KEY
     old_id: int = integer("from", "Id of the event to compare.", required=ALWAYS)
     new_id: int | None = integer("to", "Id of the event to compare with (default: the current content).", default=None)
+    secrets: Secrets = SECRETS
 
 
 @endpoint(
@@ -206,19 +209,19 @@ class Difference(Parameters):
     statuses=(403, 404),
 )
 async def compare_events(call: Call, asked: Difference) -> str:
-    """Return the difference between the contents of two events as a unified diff."""
+    """Return the lines in which the contents of two events differ. Secrets are masked unless they are revealed."""
 
-    def read(id: int) -> tuple[bytes, str]:
+    def read(id: int) -> tuple[ConfigView | None, str]:
         event = require_event(call, asked.key, id)
-        return event.config.content, content_name(event.data_id, event.id, event.operation)
+        return event.config, content_name(event.data_id, event.id, event.operation)
 
     old, old_name = read(asked.old_id)
-    if asked.new_id is None:
-        config = call.context.hub.configs.get(*asked.key)
-        new, new_name = (b"" if config is None else config.content), f"{asked.key[2]} now"
-    else:
-        new, new_name = read(asked.new_id)
-    return await call.compute(len(old) + len(new), unified, old.decode(), new.decode(), old_name, new_name)
+    now = call.context.hub.configs.get(*asked.key), f"{asked.key[2]} now"
+    new, new_name = now if asked.new_id is None else read(asked.new_id)
+    shown = await show(call, asked.key, asked.secrets or "hide", old, new, f"{old_name} and {new_name}")
+    before, after = (each.content if each else "" for each in shown)
+    compare = partial(unified, reveals=asked.secrets == "reveal")
+    return await call.compute(len(before) + len(after), compare, before, after, old_name, new_name)
 
 
 def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":

@@ -5,8 +5,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core._core import HttpRequest
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_store.commands import PartOf
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.bases import Base, check_rollouts, list_bases
 from nacos_core.features.review.commands.guarded import Guarded
@@ -52,6 +54,10 @@ class BaseGuard:
             command = write.command.unwrap()
             if check_conditions(self._state, command) is None:  # otherwise it gets the refusal that clients know
                 check_rollouts(self._state, [command], keys)
+            if write.origin == "embedded" and isinstance(command, PublishConfig):  # its sender has no headers
+                has_existed = self._state.hub.configs.history(*command.key, 0, 1)[0] > 0
+                if has_existed and command.cas_md5 not in ("", NO_CONTENT_MD5):
+                    write.seen_md5 = command.cas_md5
             seen = () if write.seen_md5 is None else (Base(keys[0], write.seen_md5),)
             write.guard = partial(Guarded, computed_keys=keys, seen=seen)
         return True
