@@ -290,7 +290,7 @@ def test_digest_beside_a_hidden_text_is_hidden():
 def test_changed_secret_shows_as_changed_without_its_value():
     old = "a:\n  password: one\nb:\n  password: two\n"
     lines = hidden_difference(old, old.replace("two", "three"), "yaml", "a", "old", "new").splitlines()
-    assert lines[3:] == [" a:", f"   password: {MASK}", " b:", f"-  password: {MASK}", f"+  password: {CHANGED_MASK}"]
+    assert lines[2:] == ["@@ -4 +4 @@", f"-  password: {MASK}", f"+  password: {CHANGED_MASK}"]
     assert hidden_difference(old, old, "yaml", "a", "old", "new") == ""
     assert CHANGED_MASK not in hide_pair(old, f"c:\n  password: new\n{old}", "yaml", "a")[1]
     assert CHANGED_MASK in hide_pair(old, "b:\n  password: one\n", "yaml", "a")[1], "the secret of another section"
