@@ -15,13 +15,7 @@ check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
 FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(call without,examples installed nacos simulation windows)
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-# The releases 0.1.0 to 0.6.0. Without optimization each compiles in two minutes.
-RELEASE_0_1 := $(TARGET)/release-ec5e1eb
-RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
-RELEASE_0_3 := $(TARGET)/release-48fd8a68
-RELEASE_0_4 := $(TARGET)/release-52a97678
-RELEASE_0_5 := $(TARGET)/release-ed3e01ea
-RELEASE_0_6 := $(TARGET)/release-7cd6ee56
+RELEASE := $(TARGET)/release-1f5a7187
 
 # Runs the Rust tests and beside them the Python tests with the options $(1).
 test_both = $(OTHER_MAKE) rust-tests ARGS= >.venv/rust-tests.log 2>&1 & rust=$$!; \
@@ -59,17 +53,8 @@ test-kubernetes: extension .venv/.test-tools
 test-durability: extension .venv/.test-tools
 	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
 
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED_0_4 ?= $(RELEASE_0_4)/bin/python
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED_0_5 ?= $(RELEASE_0_5)/bin/python
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED_0_6 ?= $(RELEASE_0_6)/bin/python
-
-last-version: $(RELEASE_0_6)/installed
-previous-version: last-version $(addsuffix /installed,$(RELEASE_0_5) $(RELEASE_0_4) $(RELEASE_0_3) $(RELEASE_0_2) $(RELEASE_0_1))
-
-$(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
+test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE)/bin/python
+last-version previous-version: $(RELEASE)/installed
 $(TARGET)/release-%/installed:
 	$(PYTHON) -m venv --clear $(@D)
 	git archive --prefix=source/ --output $(@D)/source.tar $*
@@ -118,7 +103,7 @@ soak: extension .venv/.test-tools last-version
 	$(BIN)/python -m pip install --quiet matplotlib==3.11.2 # not with the other tools, because it is large
 	$(PYTHON) -m venv --clear $(TARGET)/soak
 	$(TARGET)/soak/bin/python -m pip install --quiet '$(SOAKED_WHEEL)[dns,otel,schema]'
-	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos.soak --before $(RELEASE_0_6)/bin/python --python $(TARGET)/soak/bin/python $(ARGS)
+	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos.soak --before $(RELEASE)/bin/python --python $(TARGET)/soak/bin/python $(ARGS)
 
 ## test-stateful: 100,000 random steps of changes against a model, or as in ARGS="--seed 82 --steps 5000"
 test-stateful: extension .venv/.test-tools

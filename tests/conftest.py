@@ -100,17 +100,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 @pytest.hookimpl(tryfirst=True)  # before fixtures
 def pytest_runtest_setup(item: pytest.Item) -> None:
     support.tools.is_plain_test = not any(map(item.get_closest_marker, ("external", "slow", "upgrade")))
-    needs_older_releases = all(map(item.get_closest_marker, ("slow", "upgrade")))
-    if needs_older_releases and not os.path.exists(os.environ.get("NACOS_CORE_RELEASED", "")):
-        pytest.skip("needs all releases: make test-upgrade")
 
 
 def pytest_collection_finish() -> None:
     """Exclude the thousands of collected tests from garbage collections, which would scan them again and again."""
     gc.freeze()
-
-
-@pytest.fixture
-def old_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the used version of a new node in this process low. Its first password would raise it."""
-    monkeypatch.setattr("nacos_core.features.accounts.tasks.hash_renewal.uses_argon2", lambda basis: False)

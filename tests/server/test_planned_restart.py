@@ -54,7 +54,6 @@ async def by_role(nodes: Nodes) -> list[str]:
         (at_a(up("b"), up("c", "a")), 0, "c:1 does not reach this member yet"),
         (at_a(up("b"), Peer("c", "c:1")), 0, "c:1 has not answered yet"),
         (at_a(gone("b"), gone("c", is_linked=True, is_steady=False)), 0, "c:1 has not answered yet"),
-        (at_a(up("b"), Peer("c", "c:1", can_report=False)), 0, ""),
         (at_a(up("b", "c"), gone("c")), 0, ""),
         (at_a(gone("b"), gone("c"), has_leader=False), 0, ""),
         (at_a(up("b"), up("c"), has_leader=False), 0, "this member does not know the leader yet"),

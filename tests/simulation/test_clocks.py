@@ -61,7 +61,7 @@ MUTANTS = {
         rules.Steadiness.is_settled, "uptime_ms + SETTLE_MS", "uptime_ms + 5000", "short jump", HOUR_MS, RECOVERY
     ),
     "the time never goes back": Mutant(
-        Timekeeper._move, "if self._may_shift:", "if by_ms > 0:", "start", 2 * HOUR_MS, RECOVERY
+        Timekeeper._move, "shift_ms + by_ms", "shift_ms + max(0, by_ms)", "start", 2 * HOUR_MS, RECOVERY
     ),
     "the core ignores corrections": Mutant(
         StateMachine._publish, "shift_ms=self._time.shift_ms", "shift_ms=0", "start", 2 * HOUR_MS, RECOVERY

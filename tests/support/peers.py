@@ -18,6 +18,7 @@ from nacos_core.consensus.peers.protocol import Protocol
 from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.peers.wire import Callbacks
+from nacos_core.replication.versions import VERSION
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -130,7 +131,7 @@ class PeerNode:
         self.callbacks.requests[Question] = lambda peer, question: Reply(f"{question.text}, {peer.node_id}")
         self.peers = Peers(
             network=network,
-            identity=lambda: Identity(node_id, str(self.address), self.cluster_id),
+            identity=lambda: Identity(node_id, str(self.address), self.cluster_id, VERSION),
             secrets=secret if isinstance(secret, Secrets) else Secrets(secret),
             random_bytes=rng.randbytes,
             rng=rng,

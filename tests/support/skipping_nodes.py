@@ -82,15 +82,10 @@ async def schedule(node: Node, data_id: str, at_ms: int) -> None:
     assert await node._proposer.apply(ApproveRequest(id, "bob", 1, "")) == "scheduled"
 
 
-def copy(
-    node: Node, folder: Path, *, is_copy: bool = True, founding_version: int | None = None, ahead_ms: int = 0
-) -> None:
+def copy(node: Node, folder: Path, *, is_copy: bool = True, ahead_ms: int = 0) -> None:
     """Restore the present state of a node into a folder."""
     snapshot = snapshots.decode(bytes(node.raft.freeze().encode()))
     snapshot = msgspec.structs.replace(snapshot, last_stamp_ms=snapshot.last_stamp_ms + ahead_ms)
-    if founding_version is not None:
-        configuration = msgspec.structs.replace(snapshot.configuration, founding_version=founding_version)
-        snapshot = msgspec.structs.replace(snapshot, configuration=configuration)
     restore(snapshot, folder, os.urandom, is_copy=is_copy)
 
 

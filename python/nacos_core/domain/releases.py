@@ -12,6 +12,18 @@ from typing import Final
 RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
+OLDEST_VERSION: Final = 7
+"""The oldest version that shares a cluster with this program. A node raises a lower used version to it at its start."""
+
+
+def explain_too_old_to_share(members: str) -> str:
+    """Return why these members cannot share a cluster with this program, with the remedy."""
+    return (
+        f"{members} has a version before {RELEASES[OLDEST_VERSION]}, which cannot share a cluster with {RELEASES[-1]}: "
+        "stop all members, and start them with the new version"
+    )
+
+
 # 0.2.0
 FIRST_TRACKED_VERSION: Final = 2
 """Log, snapshots: the used version. Earlier programs know no versions, so no mark shows the use of their commands."""

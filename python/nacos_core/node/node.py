@@ -26,7 +26,6 @@ from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership, withdraw_own_clients
 from nacos_core.node.visits import Visited, awaited
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.connections.budgets import log_excesses
 from nacos_core.server.connections.detection import run_detection
 from nacos_core.server.connections.pump import run_pump
@@ -211,8 +210,7 @@ class Node(NodeParts, Visited, WithClient):
     def _start_consensus(self) -> None:
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
-            summarize, versions = partial(summarize_data, self._context), self._state_machine[VersionState]
-            self._cluster.attach(self._raft, self._process_events, summarize, versions)
+            self._cluster.attach(self._raft, self._process_events, partial(summarize_data, self._context))
             self._cluster.when_replaced(self._yield_to, self.identity.replaced_by)
             if self.identity.replaced_by:
                 self._yield_to(self.identity.replaced_by)

@@ -135,11 +135,6 @@ class LogClock:
         counted_ms = self._count()
         self._offset_ms += min(max(counted_ms, stamp_ms), stamp_ms + age_ms_max) - counted_ms
 
-    def advance(self, by_ms: int) -> None:
-        """Move the stamps ahead, which members of all versions accept. This shortens running leases."""
-        self._offset_ms += by_ms
-        self.leaps = add_leap(self.leaps, Leap(self.stamp(), by_ms))
-
     def learn_leaps(self, leaps: list[Leap]) -> None:
         """Add the leaps that another member has seen. Downtime that both have seen counts twice, which is safe."""
         known, self.leaps = sorted({*self.leaps, *leaps}, key=msgspec.structs.astuple), []

@@ -74,7 +74,7 @@ class EraObserver(Protocol):
     """A part of the replicated state that gives out ids, or has work that the former primary may have cancelled."""
 
     def begin_era(self, state: "StateMachine", era: int) -> None:
-        """Prepare the snapshot that begins an era. Only one member calls this, and 0.4.0 must read the result."""
+        """Prepare the snapshot that begins an era. Only one member calls this."""
 
 
 class StateMachine:
@@ -178,8 +178,7 @@ class StateMachine:
     def _apply_entry(self, index: int, stamped_ms: int, entry: bytes | msgspec.Raw) -> RawOutcome:
         if index in self.fatal_entries.record.skipped:
             return self.fail(index, ApplyFailed("this entry has stopped the node twice, so it is skipped"))
-        versions = self[VersionState]
-        encoded = versions.apply(entry)
+        encoded = self[VersionState].apply(entry)
         if encoded is None:
             return 0  # as older programs answer a record of versions
         try:
@@ -191,8 +190,6 @@ class StateMachine:
             outcome = apply(command, index, now_ms)
             for observer in self._observers:
                 observer.end_entry(now_ms)
-            if not versions.needed and not command.was_refused(outcome):
-                versions.note_change(command.needed_version())
         except ApplyFailed:
             raise
         except Exception as error:

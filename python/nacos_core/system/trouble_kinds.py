@@ -120,10 +120,6 @@ KINDS: Final = {
             "Stored data and the history of the retention time fill more than 80 % of that share.",
             "Raise the memory, or lower `--config-history-days` ([details](history.md#when-room-is-short)).",
         ),
-        "history_needs_upgrade": Kind(
-            "The history is near the fixed limit of 0.4.0, above which removals cannot be taken back.",
-            "When all members are upgraded, run `nacos-core cluster finish-upgrade`.",
-        ),
         "audit_short": Kind(
             "The audit log of a member cannot hold the whole retention time for much longer.",
             "Send `audit.jsonl` to a log collector, or lower `--config-history-days` "
@@ -171,10 +167,6 @@ KINDS: Final = {
             "The clock of a member differs from the time of the cluster by more than 3 s.",
             "Synchronize the clocks of all members. `nacos_core_clock_offset_seconds` has the difference "
             "([details](failures.md#clocks)).",
-        ),
-        "clock_needs_upgrade": Kind(
-            "The clocks are behind the time of the cluster, which cannot be set back before the upgrade is finished.",
-            "If the clocks are right, run `nacos-core cluster finish-upgrade` ([details](failures.md#clocks)).",
         ),
     },
     "Data of a member": {

@@ -1,21 +1,22 @@
-"""Writes meet open changes while members of 0.6.0 and of this version apply one log."""
+"""Writes meet open changes while members of the last release and of this version apply one log."""
 
 import sys
 from itertools import count, cycle
 
 from compatibility.process import test_rolling_upgrade
-from compatibility.process.test_rolling_upgrade import RELEASED_0_6, WITHIN_S, gauge, restart
+from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, gauge, restart
 from features.changes.wire.crossings import OPEN_CHANGES, REFUSED, WRITES, Case, Site
 from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
 from support.cluster_process import wait_until
 
 pytestmark = test_rolling_upgrade.pytestmark
 
-COMPARED_WITH_0_6 = """
+COMPARED_WITH_RELEASE = """
 import sys
 from nacos_core import cli
+from nacos_core.domain.releases import RELEASES
 from nacos_core.features.replicas.tasks import comparisons
-comparisons.__version__ = "0.6.0"
+comparisons.__version__ = RELEASES[-2]
 sys.exit(cli.main(sys.argv[1:]))
 """
 """Members compare their digests only with those of the same release."""
@@ -35,7 +36,7 @@ def cross_some(site, numbers, writes):
 def test_members_of_both_versions_have_the_same_digests(cluster_of, tmp_path):
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:
-        node.use(RELEASED_0_6)
+        node.use(RELEASED)
         node.environment["NACOS_CORE_ADMIN_PASSWORD"] = ADMINISTRATOR_PASSWORD
         node.environment["NACOS_CORE_CLUSTER_SECRET"] = 2 * ADMINISTRATOR_PASSWORD
     cluster.start()
@@ -45,7 +46,7 @@ def test_members_of_both_versions_have_the_same_digests(cluster_of, tmp_path):
     with Site(old.port, tmp_path) as site:
         site.prepare()
         assert cross_some(site, numbers, writes)
-    restart(new, sys.executable, COMPARED_WITH_0_6)  # it replays the log of 0.6.0
+    restart(new, sys.executable, COMPARED_WITH_RELEASE)  # it replays the log of the release
     with Site(new.port, tmp_path) as site:
         effects = {it.effect for each in cross_some(site, numbers, writes) for it in each.meetings}
     assert effects >= {"aborts", "outdates"}

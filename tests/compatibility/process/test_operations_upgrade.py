@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 import nacos_core
-from compatibility.process.test_finish_upgrade import ALARMS, start, upgrade, wait_compared
-from compatibility.process.test_rolling_upgrade import RELEASES, WITHIN_S, each_release, gauge, restart
+from compatibility.process.test_finish_upgrade import ALARMS, LAST, start, upgrade, wait_compared
+from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, gauge, restart
 from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
 from support.patience import wait_until
 from support.reviews import User
@@ -45,25 +45,19 @@ def operate(client):
     gray.promote("b", at=after(1))
 
 
-@each_release("0.5.0")
-def test_released_operations_work_before_the_upgrade_is_finished(cluster_of, release):
+def test_released_operations_work_before_the_upgrade_is_finished(cluster_of):
     cluster = cluster_of()
-    new, *others = start(cluster, *[RELEASES[release]] * 3)
+    new, *others = start(cluster, *[RELEASED] * 3)
     restart(new, sys.executable)
     cluster.leader()
     for namespace, node in (("new", new), ("old", others[0])):
         with nacos_core.connect(node.address, namespace=namespace, request_timeout_seconds=WITHIN_S) as client:
             client.namespaces.create(namespace)
             operate(client)
-            if release != "0.5.0":
-                client.config.set("订单.yaml", "x: 1\ny: 1\n")
-                client.keys.set("订单.yaml", "x", 2, at=after(1))
-                client.keys.set("订单.yaml", "y", 2)
-            if node is new and release == "0.5.0":  # the only exception: its members would stop masking the secret
-                with pytest.raises(nacos_core.ServerRefused, match="not finished"):
-                    client.values.set("dsn", "plain")
-            else:
-                client.values.set("dsn", "plain")
+            client.config.set("订单.yaml", "x: 1\ny: 1\n")
+            client.keys.set("订单.yaml", "x", 2, at=after(1))
+            client.keys.set("订单.yaml", "y", 2)
+            client.values.set("dsn", "plain")
             with pytest.raises(nacos_core.ServerRefused):
                 client.cluster.finish_upgrade()
 
@@ -75,5 +69,5 @@ def test_released_operations_work_before_the_upgrade_is_finished(cluster_of, rel
         wait_until(lambda node=node: gauge(node, "raft_snapshot_index") >= written)
         restart(node, sys.executable)
     wait_compared(cluster.nodes)
-    assert upgrade(new)["oldestRelease"] == release
+    assert upgrade(new)["oldestRelease"] == LAST
     assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []

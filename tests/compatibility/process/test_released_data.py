@@ -77,7 +77,8 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
 async def test_folders_and_backups_of_a_release_open_whole(
     release: str, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(Timekeeper, "_may_shift", False)  # the wall clock stands still, and the dates must not follow
+    # The wall clock stands still, and the dates must not follow.
+    monkeypatch.setattr(Timekeeper, "_find_correction", lambda *_: 0)
     folder, data = FOLDER / release, tmp_path / "data"
     recorded = json.loads((folder / "found.json").read_text())
     then_ms, key_file = recorded.pop("now_ms"), None

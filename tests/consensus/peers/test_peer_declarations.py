@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 import nacos_core
-from nacos_core.consensus.peers.declarations import Notice, PeerTooOld, Question
+from nacos_core.consensus.peers.declarations import Notice, Question
 from nacos_core.consensus.peers.dialler import run_handshake
 from nacos_core.consensus.peers.handshake import Handshake, Identity
 from nacos_core.consensus.peers.network import Connection
@@ -58,7 +58,8 @@ def test_member_below_the_required_version_is_refused() -> None:
     accepting = side("b", version_min=VERSION)
     accepting.feed(HELLO)
     accepting.feed(PROOF)
-    assert accepting.refusal == f"the cluster uses commands of cluster version {VERSION}: upgrade node a"
+    assert accepting.refusal.startswith("h:1 has a version before 0.7.0")
+    assert accepting.refusal.endswith("stop all members, and start them with the new version")
 
 
 async def test_message_that_arrives_with_the_welcome_is_kept() -> None:
@@ -91,7 +92,7 @@ async def until(condition: Callable[[], object]) -> None:
 
 
 @pytest.mark.thorough
-async def test_declared_messages_reach_only_members_that_know_envelopes(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_declared_messages_reach_their_handlers() -> None:
     async with nacos_core.open_cluster(2) as cluster:
         sender, receiver, node_id = cluster[0].cluster, cluster[1].cluster, cluster[1].identity.node_id
         assert sender is not None
@@ -107,8 +108,3 @@ async def test_declared_messages_reach_only_members_that_know_envelopes(monkeypa
         assert sender.send(node_id, Greeting("hello"))
         assert await sender.ask(node_id, AskDouble(2), PATIENCE_S) == Double(4)
         assert received == [Greeting("hello")]
-
-        monkeypatch.setattr(sender._peers, "identity_of", lambda node_id: Identity(node_id, "h:1"))
-        assert sender.send(node_id, Greeting("hello")) == 0
-        with pytest.raises(PeerTooOld):
-            await sender.ask(node_id, AskDouble(2), PATIENCE_S)

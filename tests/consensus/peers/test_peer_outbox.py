@@ -22,8 +22,8 @@ async def open_pair(is_encrypted: bool) -> tuple[trio.abc.Stream, trio.abc.Strea
     if not is_encrypted:
         return here, there
     tls = MemberTls(bytes(32))
-    dialling = TlsStream(here, tls.open(dialling=True), refuse_plain_text=None)
-    accepting = TlsStream(there, tls.open(dialling=False), refuse_plain_text=None)
+    dialling = TlsStream(here, tls.open(dialling=True), plain_refusal="")
+    accepting = TlsStream(there, tls.open(dialling=False), plain_refusal="")
     async with trio.open_nursery() as nursery:
         nursery.start_soon(accepting.receive_some)
         await dialling.prove()

@@ -48,18 +48,15 @@ async def read_reason_of_rollout(node: Node) -> str:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("founding_version", [0, 3])
 @on_machine
-async def test_copy_waits_across_restarts_until_it_is_resumed(
-    machine: Machine, tmp_path: Path, founding_version: int
-) -> None:
+async def test_copy_waits_across_restarts_until_it_is_resumed(machine: Machine, tmp_path: Path) -> None:
     with Receiver() as receiver:
         async with machine.run(tmp_path / "original", **OPTIONS) as node:
             await node.config.publish("app", "old")
             await post(node, "cs/rollout", dataId="app", groupName="DEFAULT_GROUP", content="new", pauseSeconds="600")
             await post(node, "core/webhook", name="ops", url=receiver.url, events="config")
             await schedule(node, "sale", machine.clock.wall_ms() + HOUR_MS)
-            copy(node, tmp_path / "copy", founding_version=founding_version)
+            copy(node, tmp_path / "copy")
             paused = find_paused(node.state_machine)
             assert paused == ["webhook ops", "scheduled request 1", "rollout of public/DEFAULT_GROUP/app"]
         for number in range(2):

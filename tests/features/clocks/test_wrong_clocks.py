@@ -10,7 +10,6 @@ import trio
 
 from nacos_core.features.accounts.tokens import TokenRefused, Tokens
 from nacos_core.features.clocks.rules import find_correction
-from nacos_core.features.review.commands.authoring import SaveRequest
 from nacos_core.node import open_node
 from nacos_core.system.clock import system_uptime, system_wall_clock
 from support.accounts import ADMINISTRATOR_PASSWORD
@@ -65,26 +64,18 @@ async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
 
 
 @pytest.mark.thorough
-@pytest.mark.usefixtures("old_hashes")
 @on_machine
-async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(
-    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(SaveRequest, "best_version", 0)  # as 0.2.0 has stored it
+async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(machine: Machine, tmp_path: Path) -> None:
     async with machine.run(tmp_path / "old", port=0, auth=True, admin_password=ADMINISTRATOR_PASSWORD) as node:
         await schedule(node, "sale", machine.clock.wall_ms() + HOUR_MS)
-        copy(node, tmp_path / "new", is_copy=False, founding_version=0, ahead_ms=2 * HOUR_MS)
+        copy(node, tmp_path / "new", is_copy=False, ahead_ms=2 * HOUR_MS)
     async with machine.run(tmp_path / "new", port=0, auth=True, admin_password=ADMINISTRATOR_PASSWORD) as node:
-        assert kinds(node) == ["clock_needs_upgrade"]
-        await node.locks.acquire("job", expires_after_ms=1000)
-        await machine.skip(70)
-        assert await node.locks.acquire("job")
+        assert kinds(node) == ["clock_differs"]
         team = await trio.to_thread.run_sync(Team, node.http_port)
         at_ms = machine.clock.wall_ms() + HOUR_MS
         id = await trio.to_thread.run_sync(lambda: team.ann.request("threads: 2", reviewAt=at_ms))
         refusal = await trio.to_thread.run_sync(team.bob.approve, id)
         assert (refusal.status, "a clock was ahead" in refusal.json["data"]) == (400, True)
-        await node.finish_upgrade()
         await machine.skip_until(lambda: not kinds(node))
         assert (await trio.to_thread.run_sync(team.bob.approve, id)).json["data"]["state"] == "scheduled"
         assert node.config.get("sale") is None

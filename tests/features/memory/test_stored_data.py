@@ -20,7 +20,6 @@ from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 from nacos_core.features.memory import feature, rules
 from nacos_core.features.memory.rules import Room
-from nacos_core.features.memory.tasks import transition
 from nacos_core.features.memory.tasks.admission import MemoryAdmission
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming.changes import CreateService, DeleteService, Selector, write_change
@@ -33,7 +32,6 @@ from nacos_core.node.features import FEATURES
 from nacos_core.replication.commands import encode
 from nacos_core.system.memory import MIB, SMALLEST_SHARE
 from support.distro_nodes import NAMES, Nodes, play
-from support.skipping_nodes import copy, kinds, on_machine
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -138,21 +136,6 @@ async def test_versions_and_rollbacks_give_way_instead_of_being_refused(node: No
         await apply(node, RollbackConfig("public", "G", "same", node.hub.configs.last_event_id))
         await apply(node, PublishConfig("public", "G", "same", random.Random(99).randbytes(2 * LARGE), "text"))
         assert stored_bytes(node) <= LIMIT
-
-
-@on_machine
-async def test_old_versions_of_an_unfinished_upgrade_are_named_and_then_packed(machine, tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr(transition, "HISTORY_BYTES_MAX", LIMIT // 2)
-    async with machine.run(None) as node:
-        copy(node, tmp_path / "old", is_copy=False, founding_version=4)
-    async with machine.run(tmp_path / "old") as node:
-        count = await fill(node, lambda number: config(number, 2 * LARGE, "same"))
-        with pytest.raises(MemoryFull, match=r"Old versions take 0\.\d MiB .*finish-upgrade"):
-            await apply(node, config(count, 2 * LARGE, "same"))
-        assert "history_needs_upgrade" in kinds(node)
-        await node.finish_upgrade()
-        await apply(node, config(count, 2 * LARGE, "same"))
-        assert (node.hub.configs.history_size()[0], kinds(node)) == (count + 1, [])
 
 
 async def test_full_node_keeps_removals_locks_and_passwords(node: Node) -> None:

@@ -18,20 +18,21 @@ from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming import commands as naming
 from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
-from nacos_core.node.features import FEATURES, decode_command, make_state_machine
+from nacos_core.node.features import make_state_machine
 from nacos_core.replication import versions
 from nacos_core.replication.commands import Command, encode
-from nacos_core.replication.versions import VERSION, MembersTooOld, VersionState, admit, encode_record
+from nacos_core.replication.versions import (
+    VERSION,
+    MembersTooOld,
+    VersionState,
+    check_members,
+    encode_mark,
+    encode_record,
+)
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-PREVIEW_TAGS = """
-    config.publish config.remove config.rollback config.describe gray.publish gray.remove gray.promote history.trim
-    quota.set quota.defaults namespace.create namespace.update namespace.remove instance.register instance.deregister
-    administrator.set user.create user.password user.remove role.bind role.unbind permission.add permission.remove
-    metadata.change transaction lock.acquire lock.release lock.expire switch.set
-"""
 KEY = ("public", "G", "a")
 CHANGES: list[tuple[str, Command]] = [
     ("configurations", config.PublishConfig(*KEY, b"1" * 1000, "text")),
@@ -69,48 +70,21 @@ def apply(machine: StateMachine, entry: bytes) -> object:
 # --- versions
 
 
-def test_every_command_since_the_preview_declares_its_version() -> None:
-    declared = {each.__struct_config__.tag: each.min_version for feature in FEATURES for each in feature.commands}
-    released = dict.fromkeys(PREVIEW_TAGS.split(), 0) | {"token.add": 1, "token.remove": 0}
-    assert {tag: declared.pop(tag) for tag in released} == released
-    assert [tag for tag, version in declared.items() if not 2 <= version <= VERSION] == [], "these need a min_version"
-
-
-def test_fields_that_the_preview_ignores_need_its_successor() -> None:
-    plain = [accounts.BindRole("dev", "ann"), accounts.PermitRole("dev", "*", "r")]
-    newer = [
-        accounts.BindRole("ROLE_ADMIN", "ann"),
-        accounts.BindRole("ROLE_READ_ALL", "ann", is_built_in=True),
-        accounts.PermitRole("dev", "*", "r", creates_role=True),
-    ]
-    assert [each.needed_version() for each in (*plain, *newer)] == [0, 0, 1, 1, 1]
-
-
 def test_refusal_names_older_and_unknown_members() -> None:
-    with pytest.raises(MembersTooOld, match=r"needs version 0\.2\.0 .* upgrade and start b:1, c:1,"):
-        admit(b"\xc0", 2, 0, {"a:1": 2, "b:1": 1, "c:1": None})
+    with pytest.raises(MembersTooOld, match=r"needs version 0\.8\.0 .* upgrade and start b:1, c:1,"):
+        check_members({"a:1": 8, "b:1": 7, "c:1": None}, 8)
 
 
-def test_entries_stay_readable_for_0_1_0_until_a_newer_command_is_used() -> None:
-    command, machine = encode(CreateNamespace("dev", "Development")), a_machine()
-    assert admit(command, 1, 0, {"a:1": 2, "b:1": 1}) == command
-    record = encode_record({"a": 2, "b": 2})
-    assert decode_command(record) == ExpireLocks(0)
-    assert apply(machine, record) == apply(machine, encode(ExpireLocks(0)))
-    assert machine[VersionState].recorded == {"a": 2, "b": 2}
-    assert msgspec.msgpack.decode(machine.freeze().encode())[0] == 2
-
-    assert admit(command, 2, 0, {"a:1": 2}) == command, "it may be refused"
-    assert apply(machine, b"\x93\xabcluster.use\x02" + command) is True, "as 0.2.0 writes it"
-    snapshot, other = machine.freeze().encode(), a_machine()
-    assert msgspec.msgpack.decode(snapshot)[0] == 3, "0.1.0 reads only version 2"
-    other.restore(snapshot)
-    assert (other[VersionState].used, other[VersionState].recorded) == (2, {"a": 2, "b": 2})
-    assert admit(command, 2, 2, {"a:1": None}) == command, "older members can no longer connect"
+def test_versions_outlast_a_snapshot() -> None:
+    machine, other = a_machine(), a_machine()
+    apply(machine, encode_record({"a": 8, "b": 7}))
+    assert apply(machine, b"\x93\xabcluster.use\x02" + encode(CreateNamespace("dev", "dev"))) is True, "from 0.2.0"
+    other.restore(machine.freeze().encode())
+    assert (other[VersionState].used, other[VersionState].recorded) == (2, {"a": 8, "b": 7})
 
 
 def test_program_stops_at_a_command_or_snapshot_of_a_newer_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    entry, newer = admit(encode(ExpireLocks(1)), VERSION + 1, 0, {}), a_machine()
+    entry, newer = encode_mark(VERSION + 1, encode(ExpireLocks(1))), a_machine()
     with monkeypatch.context() as patch:
         patch.setattr(versions, "VERSION", VERSION + 1)
         apply(newer, entry)

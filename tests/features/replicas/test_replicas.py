@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-import msgspec
 import pytest
 import trio
 
 from nacos_core import open_node
-from nacos_core.consensus.membership.driver import ClusterDriver
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.features.accounts.commands import AddToken
-from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.namespaces.state import Namespace, Namespaces
 from nacos_core.features.replicas.tasks.comparisons import Comparisons, Judged
 from nacos_core.features.replicas.tasks.versions import Versions
-from nacos_core.replication.versions import VERSION, MembersTooOld, VersionState, encode_record
+from nacos_core.replication.versions import VERSION, VersionState, encode_record
 from support import distro_nodes
 from support.distro_nodes import NAMES, Nodes, play
 
@@ -253,55 +248,12 @@ def test_versions_of_stopped_members_are_remembered_by_the_log() -> None:
         await nodes.start("n1", "n2")
         await until(lambda: nodes["n1"].raft.leader_id and nodes["n1"].state_machine[VersionState].recorded)
         assert nodes["n1"]._context.own(Versions).cluster_version == VERSION
-        assert await apply(nodes["n1"], AddToken("a", "", b"a", 2**50)) is None
 
-        record = encode_record({"n1": VERSION, "n2": VERSION, "n3": 0})
+        record = encode_record({"n1": VERSION, "n2": VERSION, "n3": VERSION - 1})
         nodes["n1"].raft.propose(record, lambda result: None, trio.current_time())
-        await until(lambda: nodes["n2"].state_machine[VersionState].recorded["n3"] == 0)
-        last_index = nodes["n2"].raft.last_log_index
-        with pytest.raises(MembersTooOld, match="upgrade and start n3:8848"):
-            await apply(nodes["n2"], AddToken("b", "", b"b", 2**50))
-        assert nodes["n2"].raft.last_log_index == last_index
+        await until(lambda: nodes["n2"]._context.own(Versions).cluster_version == VERSION - 1)
         await nodes.start("n3")
         await until(lambda: nodes["n2"].state_machine[VersionState].recorded["n3"] == VERSION)
-        assert await apply(nodes["n2"], AddToken("b", "", b"b", 2**50)) is None
-
-    play(story)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("version", [0, 1])
-def test_preview_is_told_from_its_successor(version: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Neither announces a version. Only 0.1.0 adds a report to its number of clients."""
-    version_of, count = ClusterDriver.version_of, Loads._count_local
-
-    def announced(self: ClusterDriver, node_id: str) -> int | None:
-        found = version_of(self, node_id)
-        return 0 if found and node_id == "n3" else found
-
-    monkeypatch.setattr(ClusterDriver, "version_of", announced)
-    if version == 0:
-        monkeypatch.setattr(Loads, "_count_local", lambda self: msgspec.structs.replace(count(self), report=None))
-
-    async def story(nodes: Nodes) -> None:
-        await until(lambda: nodes["n1"]._context.own(Versions).by_address()["n3:8848"] == version)
-        with pytest.raises(MembersTooOld, match="n3:8848") if version == 0 else nullcontext():
-            await apply(nodes["n1"], AddToken("a", "", b"a", 2**50))
-
-    play(story)
-
-
-def test_first_command_of_a_new_version_is_marked_in_every_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(CreateNamespace, "min_version", VERSION, raising=False)
-
-    async def story(nodes: Nodes) -> None:
-        members = await settle(nodes)
-        assert await apply(members[1], CREATE) is True
-        await trio.sleep(0.5)
-        for node in members:
-            assert node.state_machine[VersionState].used == VERSION
-            assert node.state_machine[Namespaces].get("dev")
-            assert nodes.machines[node.raft.node_id].process.log.snapshot_index == node.raft.last_applied
 
     play(story)
 

@@ -1,4 +1,4 @@
-"""The step that finishes an upgrade, and the changes that end the way back without it."""
+"""The used version of new and old data, and the step that finishes an upgrade."""
 
 from __future__ import annotations
 
@@ -11,21 +11,20 @@ import msgspec
 import pytest
 import trio
 
-from nacos_core import _core, open_node
+from nacos_core import open_node
 from nacos_core._core import Hub
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, PromoteMember, RemoveMember
-from nacos_core.errors import CasMismatch, CommandRefused
+from nacos_core.domain.releases import OLDEST_VERSION
+from nacos_core.errors import NotReady
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.transactions import Transaction
-from nacos_core.features.locks.commands import AcquireLock, ClaimLock, ProlongLocks
-from nacos_core.features.locks.model import MUTEX, Claimant
+from nacos_core.features.locks.commands import ProlongLocks
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.features.review.commands.authoring import SaveRequest
-from nacos_core.features.review.commands.protections import Override, Permit, Protect, Unprotect
-from nacos_core.features.webhooks.commands import RemoveTarget
+from nacos_core.features.review.commands.protections import Override, Permit, Protect
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, encode, find_needed_version
 from nacos_core.replication.versions import VERSION, MembersTooOld, UpgradeUnfinished, VersionState
@@ -43,22 +42,27 @@ KEY = ("public", "G", "a")
 RELEASED = Path(content.__file__).parent
 
 
+@pytest.fixture(autouse=True)
+def _newest_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ProlongLocks, "min_version", VERSION)
+
+
+def used(node) -> int:
+    return node.state_machine[VersionState].used
+
+
 async def apply(node, command) -> object:
     return await node._proposer.apply(command)
 
 
-def versions(node) -> tuple[int, int]:
-    return node.state_machine[VersionState].needed, node.state_machine[VersionState].used
-
-
 @pytest.fixture
 def old_founder(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The last node introduces itself as one of 0.2.0 does."""
+    """The last node introduces itself as one of the last release does."""
     introduce = Enrolment.introduce
 
     def introduce_old(self: Enrolment):
         found = introduce(self)
-        return msgspec.structs.replace(found, version=0) if found.node_id == NAMES[-1] else found
+        return msgspec.structs.replace(found, version=VERSION - 1) if found.node_id == NAMES[-1] else found
 
     monkeypatch.setattr(Enrolment, "introduce", introduce_old)
 
@@ -71,13 +75,38 @@ def old_folder(tmp_path: Path) -> Path:
 async def test_new_folder_needs_no_step(tmp_path: Path) -> None:
     for _ in range(2):
         async with open_node(port=None, data=tmp_path) as node:
-            assert await apply(node, NEWEST) == 0
+            assert (used(node), await apply(node, NEWEST)) == (VERSION, 0)
 
 
-@pytest.mark.thorough
+async def test_new_node_keeps_every_version_of_a_burst() -> None:
+    async with open_node(port=None) as node:
+        async with trio.open_nursery() as nursery:
+            for number in range(300):
+                nursery.start_soon(apply, node, PublishConfig(*KEY, b"%d" % number, "text"))
+        assert node.hub.configs.history_size()[0] == 300
+
+
+def test_member_takes_no_write_under_older_rules(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The members start although they cannot raise the used version, and do that later."""
+
+    def fail(self: Versions) -> bytes:
+        raise NotReady("the disk is full")
+
+    async def story(nodes: Nodes) -> None:
+        with pytest.raises(NotReady, match="the disk is full"):
+            await apply(nodes["n2"], CreateNamespace("dev", "dev"))
+        patch.undo()
+        await trio.sleep(0.5)
+        assert (await apply(nodes["n2"], CreateNamespace("dev", "dev")), used(nodes["n1"])) == (True, VERSION)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Versions, "_encode_beginning", fail)
+        play(story)
+
+
 def test_new_cluster_needs_no_step() -> None:
     async def story(nodes: Nodes) -> None:
-        await trio.sleep(0.5)
+        assert [used(nodes[name]) for name in NAMES] == [VERSION] * 3
         assert await apply(nodes["n2"], NEWEST) == 0
 
     play(story)
@@ -95,7 +124,7 @@ def test_cluster_with_an_old_founder_waits_for_the_step(old_founder) -> None:
         await trio.sleep(0.5)
         for name in NAMES:
             assert nodes.machines[name].process.log.snapshot_index > last_index
-            assert (await apply(nodes[name], NEWEST), versions(nodes[name])) == (0, (VERSION, VERSION))
+            assert (await apply(nodes[name], NEWEST), used(nodes[name])) == (0, VERSION)
 
     play(story)
 
@@ -106,7 +135,7 @@ async def test_step_is_refused_while_a_member_is_older(old_folder: Path, monkeyp
         for command in (FinishUpgrade(VERSION), NEWEST):
             with pytest.raises(MembersTooOld, match="upgrade and start lost:1, old:1,"):
                 await apply(node, command)
-        assert versions(node) == (0, 0)
+        assert used(node) == OLDEST_VERSION
 
 
 async def test_step_lasts_and_passes_protected_namespaces(old_folder: Path) -> None:
@@ -115,13 +144,6 @@ async def test_step_lasts_and_passes_protected_namespaces(old_folder: Path) -> N
         await node.finish_upgrade()
     async with open_node(port=None, data=old_folder) as node:
         assert await apply(node, NEWEST) == 0
-
-
-@pytest.mark.parametrize("command", [RemoveTarget("unknown"), Unprotect("dev")], ids=["webhook", "protection"])
-@pytest.mark.thorough
-async def test_removal_that_finds_nothing_leaves_the_way_back(old_folder: Path, command: Command) -> None:
-    async with open_node(port=None, data=old_folder) as node:
-        assert (await apply(node, command), versions(node)) == (False, (0, 0))
 
 
 def test_commands_inside_others_need_their_version(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -163,35 +185,6 @@ def test_manual_lists_each_command_and_field_that_needs_a_version(monkeypatch) -
     assert shown == {each.needed_version for each in commands.values()} - {Command.needed_version}
 
 
-async def test_only_a_change_that_was_made_ends_the_way_back(old_folder: Path) -> None:
-    async with open_node(port=None, data=old_folder) as node:
-        await apply(node, PublishConfig(*KEY, b"1", "text"))
-        await apply(node, AcquireLock("k", 600_000))
-        with pytest.raises(CasMismatch):
-            await apply(node, PublishConfig(*KEY, b"2", "text", cas_md5="0" * 32, message="why"))
-        with pytest.raises(CommandRefused):
-            await apply(node, SaveRequest(7, "ann", "why", None, False, []))
-        assert "taken" in await apply(node, ClaimLock((MUTEX, "k"), Claimant("a", "", "", None), 1000))
-        assert versions(node) == (0, 0)
-        assert b"cluster.use" not in node._log.pack(node._log.first_index, node._log.last_index, 2**20)[1]
-
-        await apply(node, PublishConfig(*KEY, b"2", "text", message="why"))
-        await node._raft.wait_applied(lambda: versions(node) == (2, 2))  # the mark for members of 0.2.0
-
-
-def test_snapshot_before_the_mark_is_refused_by_0_1_0_and_causes_no_repair() -> None:
-    one, other, restored = (
-        make_state_machine(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 1)
-        for _ in range(3)
-    )
-    for machine in (one, other):
-        machine.apply([(1, 1000, encode(Protect("dev")))])
-    other[VersionState].needed = 0  # as after a snapshot of 0.2.0
-    assert one.freeze().digests() == other.freeze().digests()
-    restored.restore(one.freeze().encode())
-    assert (msgspec.msgpack.decode(one.freeze().encode())[0], restored[VersionState].needed) == (3, 2)
-
-
 def test_founding_version_survives_changes_of_the_members() -> None:
     members = [Member("a", "a:1", 2)]
     configuration = Configuration.make("c", members, VERSION)
@@ -210,7 +203,7 @@ async def test_restored_backup_needs_the_step_if_its_cluster_did(is_old: bool, t
             backup.write_bytes(answer.content)
     assert restore.main([os.fspath(backup), "--data", os.fspath(tmp_path / "data")]) == 0
     async with open_node(port=None, data=tmp_path / "data") as node:
-        assert node.state_machine[VersionState].allows(VERSION, node._context.cluster.founding_version) != is_old
+        assert used(node) == (OLDEST_VERSION if is_old else VERSION)
 
 
 def test_commands_show_and_finish_the_upgrade(old_folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -223,7 +216,7 @@ def test_commands_show_and_finish_the_upgrade(old_folder: Path, capsys: pytest.C
         for shown in (run(cluster, "list"), run(doctor)):
             assert "is not finished" in shown
             assert "nacos-core cluster finish-upgrade" in shown
-        assert json.loads(run(cluster, "list", "--json"))["upgrade"]["oldestRelease"] == "0.1.0"
+        assert json.loads(run(cluster, "list", "--json"))["upgrade"]["oldestRelease"] == "0.7.0"
         for _ in range(2):
             assert "going back to an earlier version is not possible" in run(cluster, "finish-upgrade")
         assert "upgrade" not in run(cluster, "list") + run(doctor)

@@ -38,7 +38,6 @@ from nacos_core.consensus.raft.configuration import (
     MemberChange,
     MembershipChangeError,
     MoveMember,
-    PlaceMember,
     RemoveMember,
 )
 from nacos_core.consensus.raft.effects import RoleChanged
@@ -47,9 +46,8 @@ from nacos_core.consensus.raft.state import Role, State
 from nacos_core.consensus.sites.guard import EraGuard, EraRefused, WithLineage
 from nacos_core.consensus.sites.lineage import Lineage
 from nacos_core.consensus.troubles import describe_mismatch
-from nacos_core.domain.releases import LINEAGE_VERSION, SITES_VERSION
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
-from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
+from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -125,7 +123,6 @@ class ClusterDriver(Listener):
         site: str = "",
         is_standby: bool = False,
     ) -> None:
-        self._versions = VersionState()
         self._addresses = addresses
         self._supervisor = supervisor
         self._node_id = node_id
@@ -181,10 +178,9 @@ class ClusterDriver(Listener):
         raft: "RaftDriver",
         process_events: Callable[[], None],
         summarize_data: "Callable[[], DataSummary] | None" = None,
-        versions: VersionState | None = None,
     ) -> None:
         """Set the driver of the replica whose listener this is, and parts of its node."""
-        self._raft, self._versions = raft, versions or self._versions
+        self._raft = raft
         self.era_guard = EraGuard(raft.replica, self._name_peer, trio.current_time)
         self.listen(EraRefused, self.era_guard.handle_refusal)
         self.listen(WithLineage, lambda sender_id, it: self._handle_raft_message(sender_id, it.message, it.lineage))
@@ -283,11 +279,7 @@ class ClusterDriver(Listener):
         if (lineage := self.era_guard.find_lineage()) is None:
             self._peers.send_now(messages)
         else:
-            self._peers.send_now((to, self._add_lineage(to, message, lineage)) for to, message in messages)
-
-    def _add_lineage(self, to: str, message: "ReplicaMessage", lineage: Lineage) -> "msgspec.Struct":
-        is_understood = (self.version_of(to) or 0) >= LINEAGE_VERSION
-        return pack(WithLineage(lineage, message)) if is_understood else message
+            self._peers.send_now((to, pack(WithLineage(lineage, message))) for to, message in messages)
 
     def is_connected(self, node_id: str) -> bool:
         """Return whether there is a connection to a member."""
@@ -310,7 +302,7 @@ class ClusterDriver(Listener):
         return self._enrolment.replaced_ids()
 
     def version_of(self, node_id: str) -> int | None:
-        """Return the cluster version that a member announced: 0 before 0.2.0, None if there is no connection."""
+        """Return the cluster version that a member announced; None if there is no connection."""
         if node_id == self._node_id:
             return VERSION
         peer = self._peers.identity_of(node_id)
@@ -389,18 +381,9 @@ class ClusterDriver(Listener):
             MembershipRefused, CallRefused: the change was refused.
             NotReady, PeerUnreachable, OutcomeUnknown: there is no leader, or it did not respond.
         """
-        replica = self.raft.replica
-        if isinstance(change, PlaceMember):
-            self._check_versions_for_sites()
-        if replica.is_leader:
+        if self.raft.replica.is_leader:
             return await self.raft.change(change)
-        leader_id, configuration = self._leader_id(), self._state.configuration
-        if isinstance(change, RemoveMember) and configuration is not None and self.version_of(leader_id) == 0:
-            # A leader of 0.1.0 would remove a member that its majority needs.
-            try:
-                configuration.changed(change, [*filter(self._enrolment.is_reached, configuration.node_ids)])
-            except MembershipChangeError as error:
-                raise MembershipRefused(str(error)) from None
+        leader_id = self._leader_id()
         try:
             response: Members = await self._peers.ask(leader_id, ChangeMembers(change))
         except OutcomeUnknown:
@@ -410,15 +393,6 @@ class ClusterDriver(Listener):
                 raise
             return configuration
         return response.configuration
-
-    def _check_versions_for_sites(self) -> None:
-        """Raise MembershipRefused unless all members know sites. An older leader would drop them."""
-        configuration, recorded = self._state.configuration, self._versions.recorded
-        members = () if configuration is None else configuration.members
-        known = {each.address: self.version_of(each.node_id) or recorded.get(each.node_id) for each in members}
-        older = [] if self._versions.used >= SITES_VERSION else find_older(known, SITES_VERSION)
-        if older or not self._versions.allows(SITES_VERSION, self._state.founding_version):
-            raise MembershipRefused(explain_unfinished(VERSION, find_older(known, VERSION)))
 
     async def add(self, address: str) -> Configuration:
         """Add the empty node that waits at ``host:port``. It becomes a voter once it has caught up.

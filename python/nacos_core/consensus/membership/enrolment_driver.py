@@ -38,7 +38,6 @@ from nacos_core.consensus.raft.configuration import (
     RemoveMember,
 )
 from nacos_core.consensus.raft.state import State
-from nacos_core.domain.releases import ORDERED_ERAS_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.replication.versions import VERSION
 from nacos_core.system.troubles import Trouble
@@ -146,17 +145,11 @@ class Enrolment:
     def attach(self, raft: "RaftDriver", summarize_data: Callable[[], DataSummary] | None = None) -> None:
         """Set the driver of this node's replica, and the function that counts the data in its applied state."""
         self._raft, self._summarize_data = raft, summarize_data
-        self.is_waiting = rivals.may_have_rival(self.introduce(), self._contacts) or self._may_have_missed_upgrade()
+        self.is_waiting = rivals.may_have_rival(self.introduce(), self._contacts)
         while self.is_waiting and raft.replica.has_to_apply:  # its data decides, and Raft does not run yet
             raft.replica.apply_some(trio.current_time())
         if self._state.configuration is None:
             self._has_joined = False  # a power failure occurred before its log was durable
-
-    def _may_have_missed_upgrade(self) -> bool:
-        """Return whether this node must first ask the others if they refuse the nodes that promote themselves."""
-        configuration = self._state.configuration
-        has_sites = configuration is not None and bool(configuration.primary_site)
-        return has_sites and max(self._peers.version_min, self._state.founding_version) < ORDERED_ERAS_VERSION
 
     def when_replaced(self, callback: Callable[[str], None], known: str) -> None:
         """Call ``callback`` with the address of a node whose cluster was recovered from this one, unless ``known``."""
@@ -212,7 +205,6 @@ class Enrolment:
             is_standby=self._is_standby,
             replaced_by=self._replaced_by,
             sought=self._lookout.sought,
-            version_min=self._peers.version_min,
         )
 
     def answer(self, sender: Introduction | None) -> Introduction:
@@ -253,7 +245,6 @@ class Enrolment:
         """Keep connections to the current members, at the addresses where they run."""
         configuration = self._state.configuration
         if configuration is not None and not self.is_waiting:
-            self._peers.require_version(self._lookout.version_min_of(configuration))
             others = (member for member in configuration.members if member.node_id != self._node_id)
             self._peers.set_members({member.node_id: self._lookout.address_of(member) for member in others})
 

@@ -19,7 +19,6 @@ from typing import NamedTuple, TypeAlias
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX
-from nacos_core.domain.releases import ORDERED_ERAS_VERSION
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +85,7 @@ def decide(
     unlisted = [name for name in current if name not in names]
     known = _of_cluster(own, [*names, *unlisted], current)
     if known:
-        return _enter_cluster(own, names, introductions, known)
+        return _enter_cluster(own, introductions, known)
     if own.configuration is not None:
         return Wait(f"waiting for the other members of cluster {own.configuration.cluster_id}")
     if own.is_standby:
@@ -102,9 +101,7 @@ def decide(
     return _begin_cluster(own, names, introductions, new_cluster_id)
 
 
-def _enter_cluster(
-    own: Introduction, names: tuple[str, ...], introductions: Mapping[str, Introduction], known: Sequence[_Known]
-) -> Decision:
+def _enter_cluster(own: Introduction, introductions: Mapping[str, Introduction], known: Sequence[_Known]) -> Decision:
     """Decide for a node that has found its cluster. ``known`` begins with the newest configuration."""
     index, sender, newest = known[0]
     if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
@@ -113,11 +110,6 @@ def _enter_cluster(
         return Follow(newest)
     if own.site and not all(member.peer_port for member in newest.members):
         return Wait(f"waiting until the cluster of {sender} has stored the site and address of its first member")
-    if newest.takeovers and not _is_era_confirmed(names, introductions, known):
-        return Wait(
-            f"waiting for a member at {', '.join(names)}: {sender} runs 0.4.0, and may be a retired machine "
-            "that has promoted itself. If it is a current member, name it in --join"
-        )
     # A new node replaces the member at its address, which must not happen to a member that has only moved.
     if moved := _find_moved(newest.at(own.address), introductions):
         return Wait(f"waiting until the cluster knows that node {moved.node_id} has moved to {moved.address}")
@@ -127,13 +119,6 @@ def _enter_cluster(
 
 def _has_node(configuration: Configuration, node: Introduction) -> bool:
     return configuration.has_at(node.node_id, node.address, node.peer_port)
-
-
-def _is_era_confirmed(
-    names: tuple[str, ...], introductions: Mapping[str, Introduction], known: Sequence[_Known]
-) -> bool:
-    """Return whether one of the senders was named by the operator, or is too new to promote itself."""
-    return any(each.sender in names or introductions[each.sender].version >= ORDERED_ERAS_VERSION for each in known)
 
 
 def _find_moved(member: Member | None, introductions: Mapping[str, Introduction]) -> Introduction | None:
@@ -149,7 +134,7 @@ def _find_moved(member: Member | None, introductions: Mapping[str, Introduction]
 def _find_disagreement(own: Introduction, name: str, other: Introduction) -> Wait | None:
     """Return why two listed nodes cannot begin a cluster together, if their options differ."""
     if other.site != own.site or other.is_standby:
-        theirs = f"is in the site {other.site}" if other.site else "has no --site, or is too old"
+        theirs = f"is in the site {other.site}" if other.site else "has no --site"
         return Wait(f"{name} {theirs}: the first members need the same --site, and a standby joins them later")
     if other.listed != own.listed:
         return Wait(f"{name} was started with another list of members: {other.listed or 'none'}")

@@ -64,8 +64,6 @@ class Lookout:
         self._changed_addresses: set[str] = set()
         self._troubles: dict[Trouble, None] = {}
         self._last_refusals: dict[str, str] = {}
-        self._versions_min: dict[str, int] = {}
-        """The highest ``version_min`` that a member has reported, by cluster id."""
 
     @property
     def troubles(self) -> "list[Trouble]":
@@ -83,10 +81,6 @@ class Lookout:
         before, real = self._moves.get(member.node_id, (stored, stored))
         return real if before == stored else stored
 
-    def version_min_of(self, configuration: "Configuration | None") -> int:
-        """Return the version that a cluster is known to require. The log of this node may not say so yet."""
-        return 0 if configuration is None else self._versions_min.get(configuration.cluster_id, 0)
-
     def remember(self, configuration: "Configuration") -> None:
         """Ask these members too from now on."""
         self._reported = configuration.members
@@ -102,7 +96,7 @@ class Lookout:
         async with trio.open_nursery() as nursery:
             for name, address in self.addresses().items():
                 nursery.start_soon(self._ask, name, address, found, on_answer)
-        self.found = self._drop_too_old(dict(sorted(found.items())))
+        self.found = dict(sorted(found.items()))
         if own.configuration is not None:
             self._remember_newest(own.configuration.cluster_id, own.configuration_index)
         return self.found
@@ -154,17 +148,6 @@ class Lookout:
             if trouble not in self._troubles:
                 _logger.warning("%s", trouble.text)
         self._troubles = dict.fromkeys(troubles)
-
-    def _drop_too_old(self, found: dict[str, Introduction]) -> dict[str, Introduction]:
-        """Return the nodes except those that their own cluster refuses. Their data is stale, however new it looks."""
-        for each in found.values():
-            if each.configuration is not None and each.version_min > self.version_min_of(each.configuration):
-                self._versions_min[each.configuration.cluster_id] = each.version_min
-        return {name: each for name, each in found.items() if not self._is_too_old(each)}
-
-    def _is_too_old(self, node: Introduction) -> bool:
-        # Nodes before 0.3.0 introduce themselves without their version.
-        return 0 < node.version < self.version_min_of(node.configuration)
 
     def _remember_newest(self, cluster_id: str, index: int) -> None:
         self._reported = ()

@@ -120,8 +120,8 @@ def claim(own: Introduction, other: Introduction) -> Trouble | None:
         return None  # it stops by itself
     if own.replaces(other):
         text = (
-            f"{other.address} has returned with the data from before `cluster recover`, and refuses clients from "
-            "version 0.4.0 on: stop it, run `nacos-core cluster set-aside` on its folder, and let it join this cluster"
+            f"{other.address} has returned with the data from before `cluster recover`, and refuses clients: "
+            "stop it, run `nacos-core cluster set-aside` on its folder, and let it join this cluster"
         )
         return Trouble("replaced_member", text, (other.address,))
     verb = "has" if other.configuration.at(own.address) else "expects"

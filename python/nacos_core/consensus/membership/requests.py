@@ -39,14 +39,14 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     configuration: Configuration | None
     is_waiting: bool = False
     """Whether the node takes no part in Raft yet, because it may have a rival."""
-    committed_configuration_index: int | None = None
-    """Index of the newest configuration that it knows to be committed; None: it runs an older version."""
+    committed_configuration_index: int = 0
+    """Index of the newest configuration that it knows to be committed."""
     reached_ids: tuple[str, ...] = ()
     """The members to which it has a connection."""
     version: int = 0
-    """Its cluster version; 0 before 0.3.0."""
+    """Its cluster version."""
     holdings: DataSummary | None = None
-    """None before 0.3.0."""
+    """None while it stands in for a damaged member."""
     site: str = ""
     """Its ``--site``."""
     is_standby: bool = False
@@ -55,8 +55,6 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """The address of a member of the cluster that was recovered from this node's, if it knows of one."""
     sought: tuple[str, ...] = ()
     """The nodes that it expects in its cluster: those of its options, and after a restore the former members."""
-    version_min: int = 0
-    """Its cluster refuses nodes with a lower version; 0 before 0.5.0."""
 
     @property
     def listed_names(self) -> list[str]:

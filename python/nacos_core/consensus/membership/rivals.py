@@ -152,10 +152,9 @@ def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool
         return is_meant and _is_single(own)
     # The only voter makes all configurations. If another node has a newer one, this folder is an old copy.
     # It must be committed: a leader sends entries before its own disk has them, and loses them in a crash.
-    committed_index = other.committed_configuration_index
-    newest_index = other.configuration_index if committed_index is None else committed_index
+    has_later_index = other.committed_configuration_index > own.configuration_index
     # After a snapshot, a member has the same configuration under the index of that snapshot.
-    is_newer = newest_index > own.configuration_index and other.configuration != own.configuration
+    is_newer = has_later_index and other.configuration != own.configuration
     return other.node_id == own.node_id or (_is_single(own) and is_newer)
 
 

@@ -6,7 +6,6 @@ import msgspec
 import trio
 
 from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
-from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION
 from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.results.cluster import FollowerState, RaftState
 
@@ -191,8 +190,6 @@ class ClusterView:
             return False
         if self._cluster is None:
             await self._raft.change(ResumeCopy())
-        elif self._cluster.version_of(self.leader_id) in range(FIRST_EXPLICIT_VERSION):
-            raise MembershipRefused("the leader is older than 0.3.0: upgrade it, or transfer the leadership")
         else:
             await self._cluster.change_members(ResumeCopy())
         with trio.move_on_after(_RESUME_SECONDS):

@@ -1,7 +1,7 @@
 """Messages and questions that a feature declares in its own module.
 
 They travel in an envelope that carries their tag. A member without a handler for the tag ignores the notice or refuses
-the question, and keeps the connection. Members of 0.1.0 know no envelope, and never get one.
+the question, and keeps the connection.
 """
 
 from functools import cache
@@ -11,10 +11,6 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import CallRefused
-
-
-class PeerTooOld(CallRefused):
-    """The version of the peer knows no declared questions. Nothing was sent."""
 
 
 class Notice(msgspec.Struct, frozen=True, array_like=True):

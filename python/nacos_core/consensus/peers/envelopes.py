@@ -10,7 +10,6 @@ from nacos_core.consensus.peers.declarations import (
     AnswerEnvelope,
     Notice,
     NoticeEnvelope,
-    PeerTooOld,
     Question,
     QuestionEnvelope,
     answer_type,
@@ -45,16 +44,12 @@ class Envelopes:
         self._handlers[name_of(kind)] = (kind, handler)
 
     def send(self, node_id: str, notice: Notice) -> int:
-        """Queue a notice and return its size in bytes; 0 if it was dropped or the member is too old."""
-        if self._is_too_old(node_id):
-            return 0
+        """Queue a notice and return its size in bytes; 0 if it was dropped."""
         return self._peers.send(node_id, pack(notice))
 
     async def ask(self, node_id: str, question: "Question[Any]", seconds: float) -> Any:
-        """Return the answer of a member. Raise PeerTooOld or an exception of ``Peers.ask``."""
+        """Return the answer of a member. See ``Peers.ask`` for the exceptions."""
         kind = type(question)
-        if self._is_too_old(node_id):
-            raise PeerTooOld(f"node {node_id} has an older version, which does not support {name_of(kind)}")
         envelope = QuestionEnvelope(name_of(kind), _encode(question))
         answer: AnswerEnvelope = await self._peers.ask(node_id, envelope, seconds=seconds)
         return unpack(answer.body, answer_type(kind))
@@ -74,10 +69,6 @@ class Envelopes:
         kind, handler = self._handlers[envelope.name]
         answer = handler(peer, unpack(envelope.body, kind))
         return _pack_later(answer) if isawaitable(answer) else AnswerEnvelope(_encode(answer))
-
-    def _is_too_old(self, node_id: str) -> bool:
-        peer = self._peers.identity_of(node_id)
-        return peer is not None and not peer.version
 
 
 async def _pack_later(answer: Awaitable[object]) -> AnswerEnvelope:

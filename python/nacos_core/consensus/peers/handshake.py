@@ -12,10 +12,10 @@ Each mac is an HMAC-SHA256 over the name of the side that created it, both nonce
 proof that is reflected, or replayed on another connection, is therefore invalid. The accepting node reveals its
 identity only to an authenticated peer. Either side may send ``Refused`` instead and close the connection. The data
 after the handshake is not protected against an attacker who can modify packets, and neither are the version and the
-IP address in an identity: older members drop these fields before they compute a mac.
+IP address in an identity, which no mac covers.
 
 During a change of the secret, the accepting side also takes a proof of the old one, and answers with the same. After a
-change, both proofs carry sealed notes (``secrets.py``), which older members ignore.
+change, both proofs carry sealed notes (``secrets.py``).
 """
 
 import hashlib
@@ -27,6 +27,7 @@ from typing import Annotated, Final, TypeAlias
 import msgspec
 
 from nacos_core.consensus.peers.frames import FrameReader, encode
+from nacos_core.domain.releases import OLDEST_VERSION, explain_too_old_to_share
 from nacos_core.errors import FrameError
 
 PEER_HANDSHAKE_BYTES_MAX: Final = 4096
@@ -62,7 +63,7 @@ class Identity(msgspec.Struct, frozen=True, array_like=True, gc=False):
     cluster_id: _NameOrNothing = ""
     """Empty: it is not in a cluster yet."""
     version: Annotated[int, msgspec.Meta(ge=0)] = 0
-    """The cluster version that its program supports. Members of 0.1.0 and older announce none."""
+    """The cluster version that its program supports; 0 if it announces none."""
     listening_ip: _NameOrNothing = ""
     """The IP address on which it accepts peers, if that is a single one. Its connections may come from another one."""
 
@@ -269,6 +270,8 @@ class Handshake:
         if own and its and own != its:
             dialling, accepting = (own, its) if self.is_dialling else (its, own)
             return f"the dialling side belongs to cluster {dialling}, the accepting side to cluster {accepting}"
+        if other.version < min(self.version_min, OLDEST_VERSION):
+            return explain_too_old_to_share(other.address or f"node {other.node_id}")
         if other.version < self.version_min:
             return f"the cluster uses commands of cluster version {self.version_min}: upgrade node {other.node_id}"
         return ""

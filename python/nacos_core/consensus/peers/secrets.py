@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.domain.releases import SECRET_NOTES_VERSION
 from nacos_core.errors import HandshakeRefused
 from nacos_core.system.keys import DIGEST_KEY_BYTES
 from nacos_core.system.secret import digest_key
@@ -125,11 +124,8 @@ class Secrets:
         """
         assert handshake.peer is not None, "a successful handshake identifies the peer"
         own, other = _read_notes(handshake.notes), _read_notes(handshake.peer_notes)
-        derived = digest_key(handshake.secret, DIGEST_KEY_BYTES)
         kept = min(filter(None, (own.kept, other.kept)), default=None)
-        key = derived if kept is None else kept.key
-        if key != derived and handshake.peer.version < SECRET_NOTES_VERSION:
-            raise HandshakeRefused(f"the cluster secret was changed, so node {handshake.peer.node_id} needs 0.7.0")
+        key = digest_key(handshake.secret, DIGEST_KEY_BYTES) if kept is None else kept.key
         if self.is_valid(handshake.secret, self.digest_key):
             if kept is not None or handshake.secret != self.current:
                 self._keep(kept or _KeptKey(self._wall_clock(), key))

@@ -19,6 +19,7 @@ from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identit
 from nacos_core.consensus.peers.mismatches import Mismatches
 from nacos_core.consensus.peers.protocol import PROTOCOL, Protocol
 from nacos_core.consensus.peers.wire import Callbacks, Wire
+from nacos_core.domain.releases import OLDEST_VERSION
 from nacos_core.errors import HandshakeRefused, NacosCoreError, OutcomeUnknown, PeerUnreachable
 from nacos_core.system.supervision import Supervisor
 
@@ -96,7 +97,7 @@ class Peers:
         )
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
-        self.version_min = 0
+        self._version_min = OLDEST_VERSION
         """Peers with a lower cluster version are refused. It never falls."""
         self._unproven_count = 0
         self._accepted: dict[Wire, None] = {}
@@ -268,7 +269,7 @@ class Peers:
 
     def require_version(self, version_min: int) -> None:
         """Refuse peers with a lower version from now on, and close the connections to them."""
-        self.version_min = max(self.version_min, version_min)
+        self._version_min = max(self._version_min, version_min)
         for wire in (*(link.wire for link in self._links.values()), *self._accepted):
             if wire is not None and wire.peer.version < version_min:
                 wire.end()
@@ -346,7 +347,7 @@ class Peers:
             nonce=self._random_bytes(NONCE_BYTES),
             is_dialling=is_dialling,
             is_local=is_local,
-            version_min=self.version_min,
+            version_min=self._version_min,
         )
 
     def _warn(self, connection: "Connection", reason: str) -> None:

@@ -72,18 +72,18 @@ class MoveMember(msgspec.Struct, frozen=True, array_like=True, tag="move"):
 
 
 class ResumeCopy(msgspec.Struct, frozen=True, array_like=True, tag="resume"):
-    """End the pause of a restored cluster. Members before 0.3.0 must not get this request."""
+    """End the pause of a restored cluster."""
 
 
 class PlaceMember(msgspec.Struct, frozen=True, array_like=True, tag="place"):
-    """Name the site of a member that has none. Members before 0.4.0 must not get this request."""
+    """Name the site of a member that has none."""
 
     node_id: str
     site: str
 
 
 class PromoteSite(msgspec.Struct, frozen=True, array_like=True, tag="promote-site"):
-    """Make a site the primary. The leader then moves the votes there. Members before 0.4.0 must not get this."""
+    """Make a site the primary. The leader then moves the votes there."""
 
     site: str
 
@@ -117,7 +117,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     cluster_id: str
     members: tuple[Member, ...]
     founding_version: int = 0
-    """The cluster version that all founders had; 0 before 0.3.0. Its commands need no step that finishes an upgrade."""
+    """The cluster version that all founders had; 0 in old data. The cluster starts at this used version."""
     is_paused_copy: bool = False
     """The cluster was restored from a backup, and nobody has allowed it to act in place of the original yet."""
     primary_site: str = ""

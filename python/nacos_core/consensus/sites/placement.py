@@ -85,7 +85,7 @@ def place(configuration: Configuration, member: Member) -> Member:
     site, sites = member.site, _name_sites(configuration)
     if not site:
         if configuration.primary_site:
-            raise MembershipChangeError(f"a new member needs --site, and version 0.4.0: {sites}")
+            raise MembershipChangeError(f"a new member needs --site: {sites}")
         return member
     if site in configuration.sites:
         return replace(member, part="joining" if site == configuration.primary_site else "learner")
@@ -95,8 +95,7 @@ def place(configuration: Configuration, member: Member) -> Member:
         raise MembershipChangeError(f"no member is in the site {site!r}: {sites}. Check --site, or add --standby")
     if unnamed := [each.address for each in configuration.members if not each.site]:
         raise MembershipChangeError(
-            f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site, and with "
-            "version 0.4.0 or later"
+            f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site"
         )
     return member
 

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from nacos_core.replication.log_time import DRIFT_MS_MAX, find_median
-from nacos_core.replication.versions import FINISH_COMMAND
 from nacos_core.system.troubles import Trouble
 
 SETTLE_MS: Final = 30_000
@@ -40,7 +39,7 @@ def find_correction(leads_ms: Sequence[int], voters_count: int) -> int:
     return 0
 
 
-def find_troubles(lead_ms: int, *, may_shift: bool) -> list[Trouble]:
+def find_troubles(lead_ms: int) -> list[Trouble]:
     """Return the troubles of a member whose wall clock is this far ahead of the log."""
     if abs(lead_ms) <= TROUBLE_MS_MIN:
         return []
@@ -48,9 +47,7 @@ def find_troubles(lead_ms: int, *, may_shift: bool) -> list[Trouble]:
         f"the clock of this machine is {_describe(abs(lead_ms))} {'ahead of' if lead_ms > 0 else 'behind'} the time of "
         "the cluster: synchronize the clocks of all members"
     )
-    if may_shift:
-        return [Trouble("clock_differs", f"{text}. The cluster follows when most of them have agreed for 30 s")]
-    return [Trouble("clock_needs_upgrade", f"{text}. If they are right, run `{FINISH_COMMAND}`, so that it can follow")]
+    return [Trouble("clock_differs", f"{text}. The cluster follows when most of them have agreed for 30 s")]
 
 
 def _describe(duration_ms: int) -> str:

@@ -14,9 +14,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.features.clocks import rules
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.clocks.list_time import ListTime
-from nacos_core.features.locks.state import Locks
 from nacos_core.replication.log_time import DRIFT_MS_MAX, Leap
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
 from nacos_core.system.troubles import Trouble
 
@@ -97,7 +95,7 @@ class Timekeeper:
 
     def troubles(self) -> list[Trouble]:
         """Return the troubles of this node's clock. The other members repeat them."""
-        return rules.find_troubles(self.lead_ms, may_shift=self._may_shift)
+        return rules.find_troubles(self.lead_ms)
 
     def start_lists(self) -> None:
         """Let lists follow the time of the log. Until the node has caught up, that may be its own wrong clock."""
@@ -134,11 +132,6 @@ class Timekeeper:
                 await self._move(by_ms)
         self._save()
 
-    @property
-    def _may_shift(self) -> bool:
-        context = self._host.context
-        return context.state[VersionState].allows(ShiftTime.min_version, context.cluster.founding_version)
-
     def _find_correction(self, is_settled: bool) -> int:
         voters = [each.node_id for each in self._host.context.cluster.members() if each.part == "voter"]
         offset_ms = self._clock() - self._clock.uptime.now_ms()
@@ -148,16 +141,10 @@ class Timekeeper:
         return rules.find_correction([leads_ms[id] for id in voters if id in leads_ms], len(voters))
 
     async def _move(self, by_ms: int) -> None:
-        if self._may_shift:
-            try:
-                await self._host.proposer.apply(ShiftTime(self._clock.time.shift_ms + by_ms))
-            except NacosCoreError as error:
-                _logger.debug("cannot correct the time now: %s", error)
-                return
-        elif by_ms > 0 and not len(self._host.context.state[Locks]):
-            self._clock.advance(by_ms)
-            self._date_lists()
-        else:
+        try:
+            await self._host.proposer.apply(ShiftTime(self._clock.time.shift_ms + by_ms))
+        except NacosCoreError as error:
+            _logger.debug("cannot correct the time now: %s", error)
             return
         _logger.warning("the time of the cluster has followed the clocks of its members: seconds=%+.1f", by_ms / 1000)
 

@@ -24,7 +24,6 @@ SETBACKS_COUNT_MAX: Final = 16
 
 
 _READ_COUNT: Final = 100
-_END_OF_TIME_MS: Final = 2**62
 
 
 def read_events(configs: "Configs", first_id: int, last_id: int) -> "Iterator[HistoryEvent]":
@@ -101,27 +100,6 @@ class Setbacks:
     def restore(self, saved: SavedSetbacks) -> None:
         """See ``snapshot.Stored``."""
         self.event_ids = saved.history_setbacks
-
-
-def free_history(configs: "Configs", missing_bytes: int) -> Iterator[TrimHistory]:
-    """Yield commands that delete the oldest events, until ``missing_bytes`` are free. Apply each before the next.
-
-    They delete only events that the fixed limits of 0.4.0 may delete too.
-    """
-    wanted_bytes, after_id = configs.history_size()[1] - missing_bytes, 0
-    while (size := configs.history_size())[1] > wanted_bytes and size[0]:
-        old_count, next_id = configs.count_old_history(
-            _END_OF_TIME_MS, HISTORY_KEEP_COUNT, after_id, HISTORY_LOOK_COUNT
-        )
-        if old_count:
-            average_count = (size[1] - wanted_bytes) * size[0] // size[1]
-            scan_count = min(max(1, average_count), HISTORY_LOOK_COUNT)
-            command = TrimHistory(_END_OF_TIME_MS, HISTORY_KEEP_COUNT, after_id, scan_count)
-            old_count, next_id = configs.count_old_history(command.before_ms, command.keep_count, after_id, scan_count)
-            if old_count:
-                yield command
-        if not (after_id := next_id):
-            return
 
 
 class Retention:

@@ -3,6 +3,5 @@
 An old version is a patch against the next one (``configs/packing.rs``). Digests cover its MD5, so members may pack
 differently. One rule orders old versions, records of changes and audit entries for eviction (``retention.rs``). The
 leader applies it to a frozen copy of the state, and its command names each record. So no member's sizes decide anything
-while it applies the log. Until an upgrade is finished, the stores keep the limits and forms of the older version (the
-modules ``released.py``).
+while it applies the log.
 """

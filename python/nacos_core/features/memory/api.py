@@ -38,8 +38,8 @@ def get_stored_data(call: Call) -> StoredData:
     return StoredData(
         limit_bytes=admission.limits.room.limit_bytes,
         configs_bytes=usage.configs_bytes,
-        history_bytes=usage.past_bytes,
-        other_bytes=max(0, usage.bytes_count - usage.configs_bytes - usage.past_bytes),
+        history_bytes=usage.surplus_bytes,
+        other_bytes=max(0, usage.bytes_count - usage.configs_bytes - usage.surplus_bytes),
         retention_days=call.context.settings.config_history_days,
         writers=[HistoryWriter(*each) for each in usage.writers],
     )

@@ -48,7 +48,7 @@ def _metrics(context: Context) -> Iterator[Family]:
     text = "Estimated memory of the stored data, without old records that are evicted for new data."
     yield single("stored_bytes", "gauge", text, admission.usage.stored_bytes)
     text = "Estimated memory of old versions, records of changes and closed requests."
-    yield single("history_bytes", "gauge", text, admission.usage.past_bytes)
+    yield single("history_bytes", "gauge", text, admission.usage.surplus_bytes)
     text = "Size of the stored data above which writes are refused. It follows from the smallest member."
     yield single("stored_bytes_limit", "gauge", text, admission.limits.room.limit_bytes)
     text = "Writes that this node has refused, because the memory for stored data was full."

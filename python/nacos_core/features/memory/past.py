@@ -5,16 +5,12 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from nacos_core import _core
-from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import RECORDS_COUNT_MAX, ChangeStore
-from nacos_core.features.config.history import free_history
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.rules import Usage
-from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.values.state import REMOVED_KEPT_COUNT, VERSIONS_KEPT_COUNT, Value, ValueRevision, Values
-from nacos_core.replication.commands import Command
 from nacos_core.replication.retention import OldRecord, Tiers
 
 if TYPE_CHECKING:
@@ -43,7 +39,7 @@ class Survey:
     """The state at one moment. The methods are slow, and may run in another thread."""
 
     def __init__(self, state: "StateMachine", since_ms: int) -> None:
-        self._frozen, self._since_ms, self._is_lasting = state.freeze(), since_ms, state[Reach].is_lasting
+        self._frozen, self._since_ms = state.freeze(), since_ms
         self._changes = list(state[ChangeStore])
         saved = state[Values].save()
         self._values = saved.values + saved.former_secrets
@@ -53,14 +49,12 @@ class Survey:
         """Return what takes the room."""
         footprint, listed = self._frozen.measure(), self._list()
         past = self._rank(listed)
-        tiers, listed_bytes = Tiers(*past.count_bytes()), sum(each.record.bytes_count for each in listed)
-        history_bytes = footprint.surplus_bytes if self._is_lasting else sum(tiers) - listed_bytes
+        surplus_bytes = footprint.surplus_bytes + sum(each.record.bytes_count for each in listed)
         return Usage(
             bytes_count=footprint.bytes_count,
-            surplus_bytes=footprint.surplus_bytes + listed_bytes,
-            configs_bytes=max(0, footprint.configs_bytes - history_bytes),
-            past_bytes=history_bytes + listed_bytes,
-            tiers=tiers,
+            surplus_bytes=surplus_bytes,
+            configs_bytes=max(0, footprint.configs_bytes - footprint.surplus_bytes),
+            tiers=Tiers(*past.count_bytes()),
             writers=tuple(past.list_writers(WRITERS_SHOWN_COUNT)),
             expiry_ms=min((each.record.time_ms for each in listed if each.expires), default=None),
         )
@@ -93,9 +87,7 @@ class Survey:
             _Listed("request_ids", each.id, OldRecord(each.author or "", f"request-{each.id}", 0, each.bytes_count))
             for each in self._requests
         ]
-        if self._is_lasting:
-            listed += (*_list_changes(self._changes), *_list_versions(self._values), *_list_removed(self._values))
-        return listed
+        return [*listed, *_list_changes(self._changes), *_list_versions(self._values), *_list_removed(self._values)]
 
 
 def _select(past: _core.Past, missing_bytes: int, needed_ids: Collection[int]) -> tuple[list[int], list[int]]:
@@ -107,21 +99,6 @@ def _select(past: _core.Past, missing_bytes: int, needed_ids: Collection[int]) -
         if event_ids or positions or not 0 < missing_bytes < all_bytes:
             return event_ids, positions
         missing_bytes *= 2
-
-
-def free_as_released(state: "StateMachine", missing_bytes: int) -> Iterator[Command]:
-    """Yield commands that free about this many bytes while an upgrade is unfinished. Apply each before the next."""
-    events_count = state.hub.configs.history_size()[0]
-    yield from free_history(state.hub.configs, missing_bytes)
-    if state.hub.configs.history_size()[0] != events_count:
-        return
-    ids = []
-    for each in state[Reviews].closed():
-        if missing_bytes > 0:
-            ids.append(each.id)
-            missing_bytes -= each.bytes_count
-    if ids:
-        yield ForgetRequests(ids)
 
 
 def _list_changes(records: Sequence[Record]) -> Iterator[_Listed]:

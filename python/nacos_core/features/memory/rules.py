@@ -5,7 +5,6 @@ from typing import Final, NamedTuple
 from nacos_core.errors import MemoryFull
 from nacos_core.replication.commands import Growth
 from nacos_core.replication.retention import WARNING_PERCENT, Tiers
-from nacos_core.replication.versions import FINISH_COMMAND
 from nacos_core.system.memory import MIB, find_stored_bytes_max
 from nacos_core.system.troubles import Trouble
 
@@ -29,8 +28,6 @@ class Usage(NamedTuple):
     """The old records that give way to new data."""
     configs_bytes: int = 0
     """The current versions of configurations."""
-    past_bytes: int = 0
-    """All old records. Until an upgrade is finished, only a part of them is surplus."""
     tiers: Tiers = Tiers()
     writers: tuple[tuple[str, int], ...] = ()
     """Name and bytes of those with the most old records."""
@@ -82,8 +79,6 @@ class Room(NamedTuple):
             f"{growth.bytes_count // 1024} KiB, and the limit is {self.limit_bytes / MIB:.1f} MiB, which follows from "
             f"{cause}. Nothing was written: remove data{self._other_remedy}"
         )
-        if (held_bytes := usage.past_bytes - usage.surplus_bytes) > growth.bytes_count:
-            text += f". Old versions take {held_bytes / MIB:.1f} MiB of it, and give way after `{FINISH_COMMAND}`"
         return MemoryFull(text)
 
     def find_troubles(self, usage: Usage) -> list[Trouble]:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core.domain.releases import RELEASES
+from nacos_core.domain.releases import OLDEST_VERSION, RELEASES
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.versions import VERSION, VersionState, find_older
@@ -27,10 +27,10 @@ def finish_upgrade(call: Call) -> Deferred:
 
 
 def _describe(context: Context) -> Upgrade:
-    state, founding = context.state[VersionState], context.cluster.founding_version
+    used = max(OLDEST_VERSION, context.state[VersionState].used, context.cluster.founding_version)
     return Upgrade(
         release=RELEASES[VERSION],
-        is_finished=state.allows(VERSION, founding),
-        older_members=[] if state.used == VERSION else find_older(context.own(Versions).by_address(), VERSION),
-        oldest_release=RELEASES[max(1, state.needed, founding)],
+        is_finished=used == VERSION,
+        older_members=[] if used == VERSION else find_older(context.own(Versions).by_address(), VERSION),
+        oldest_release=RELEASES[used],
     )

@@ -1,8 +1,8 @@
 """The command of the log that finishes an upgrade."""
 
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
-from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION, RELEASES
+from nacos_core.domain.releases import OLDEST_VERSION, RELEASES
 from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
@@ -15,7 +15,6 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
     """Allow the commands of a version. Its log entry raises the used version."""
 
     need = "nothing"
-    min_version: ClassVar[int] = FIRST_EXPLICIT_VERSION
     version: int
 
     def parts(self, state: "StateMachine") -> Parts:
@@ -27,7 +26,7 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         configs = state.hub.configs
         has_gaps = configs.history_size()[0] + state[ChangeStore].count_reserved(0) < configs.last_event_id
-        if has_gaps and state[Reach].is_lasting:
+        if self.version <= OLDEST_VERSION and has_gaps and state[Reach].is_lasting:
             state[Reach].note_upgrade(now_ms)
         return None
 

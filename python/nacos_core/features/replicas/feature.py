@@ -33,6 +33,9 @@ def _open(host: Host) -> None:
 
 
 async def _start(host: Host) -> None:
+    versions = host.context.own(Versions)
+    if not await versions.begin():
+        host.keep_running("versions", versions.keep_beginning)
     host.keep_running("checkpoints", partial(run_checkpoints, host.raft))
 
 

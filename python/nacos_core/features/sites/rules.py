@@ -24,9 +24,9 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
     can_lead: bool = True
     is_outdated: bool = False
     term: int = 0
-    """Its current term; 0 from 0.4.0."""
+    """Its current term."""
     configuration: Configuration | None = None
-    """The members that it knows; None from 0.4.0."""
+    """The members that it knows; None if it is empty."""
 
     @property
     def log_end(self) -> tuple[int, int]:

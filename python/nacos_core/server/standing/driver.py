@@ -427,7 +427,6 @@ class MemberHealth:
             is_refused=self._cluster is not None and self._cluster.is_refused(node_id),
             report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
             is_linked=self._cluster is not None and self._cluster.is_connected(node_id),
-            can_report=self._cluster is None or self._cluster.version_of(node_id) != 0,
             is_far=node_id in self._replica.machine.far,
             is_standby=configuration.is_standby(member),
         )

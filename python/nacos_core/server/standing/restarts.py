@@ -57,7 +57,7 @@ def _why_not_reached(peer: Peer, reports: Collection[StandingReport]) -> str:
 def _why_not_confirmed(peer: Peer, own_id: str) -> str:
     """Return why the link to a reached member is not known to work in both directions; "" if it is."""
     if peer.report is None:
-        return f"{peer.address} has not answered yet" if peer.can_report else ""
+        return f"{peer.address} has not answered yet"
     return f"{peer.address} does not reach this member yet" if own_id in peer.report.unreached else ""
 
 

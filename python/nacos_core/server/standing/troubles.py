@@ -79,11 +79,9 @@ class Peer(msgspec.Struct, frozen=True):
     is_refused: bool = False
     """Its machine refuses connections: the process is gone, or a firewall rejects them."""
     report: StandingReport | None = None
-    """None: it is not reached, has not answered, or has an older version."""
+    """None: it is not reached, or has not answered."""
     is_linked: bool = False
     """There is a connection to it, even if nothing has arrived from it yet."""
-    can_report: bool = True
-    """False for members of 0.1.0."""
     is_far: bool = False
     """It is in the other site."""
     is_standby: bool = False

@@ -1,4 +1,4 @@
-"""Logins of 0.6.0 outlast the upgrade and the changes after it. The end of a leaked key does not wait."""
+"""Logins of the last release outlast the upgrade and the changes after it. A leaked key ends on members of both."""
 
 from compatibility.process import test_rolling_upgrade
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
@@ -10,9 +10,9 @@ from support.patience import wait_until
 pytestmark = test_rolling_upgrade.pytestmark
 
 
-def test_logins_of_0_6_follow_each_change(tmp_path, monkeypatch):
+def test_logins_of_the_release_follow_each_change(tmp_path, monkeypatch):
     monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "the new password")
-    with open_site(tmp_path, members_count=3, python=test_rolling_upgrade.RELEASED_0_6) as site:
+    with open_site(tmp_path, members_count=3, python=test_rolling_upgrade.RELEASED) as site:
         first, *others = nodes = site.cluster.nodes
         commands = Commands(first.address, "--username", "nacos", "--password", ADMINISTRATOR_PASSWORD)
 
@@ -22,13 +22,6 @@ def test_logins_of_0_6_follow_each_change(tmp_path, monkeypatch):
         leaked = Accounts(first.port).add("rotated", all="r")
         site.restart(first)
         assert collect(leaked, Accounts(first.port).token) == {True}
-        for words in ("user rotate rotated", "signing-key rotate"):
-            assert "finish-upgrade" in commands.refused(*words.split())
-        assert (
-            "also ends the logins of all other users"
-            in commands.run("user", "password", "nacos", stdin=b"n\n", is_terminal=True).err
-        )
-        assert "no answer from" in commands.refused("signing-key", "rotate", "--now")
         commands.ok("signing-key", "rotate", "--now", "--yes")
         wait_until(lambda: collect(leaked) == {False})
         administrator = Accounts(others[0].port).token

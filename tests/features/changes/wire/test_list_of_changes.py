@@ -181,7 +181,6 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
     assert find_change(team.bob, "request")["items"][0]["eventId"] == list_changes(team.bob)[0]["number"] - 1
 
 
-@pytest.mark.usefixtures("old_hashes")
 def test_events_are_single_changes_once_their_record_is_gone(admin, server, monkeypatch):
     monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 1)
     old = done(apply_contents(admin, THREE, changeMessage="old"))["changeId"]

@@ -238,7 +238,6 @@ def test_removal_of_an_ephemeral_instance_is_only_listed(admin):
     assert (find_change(admin, "instance")["user"], find_obstacle(admin, "instance-1")) == ("nacos", "unsupported")
 
 
-@pytest.mark.usefixtures("old_hashes")
 def test_records_of_instances_are_limited(admin, monkeypatch):
     monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 2)
     monkeypatch.setattr(instance_log, "EDITS_COUNT_MAX", 1)

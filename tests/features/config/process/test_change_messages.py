@@ -2,25 +2,16 @@
 
 from __future__ import annotations
 
-import os
-import sys
 from typing import TYPE_CHECKING, Any
 
-import pytest
-
-from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, restart, wait_for_version
-from nacos_core.replication.versions import VERSION
 from nacos_core.tools.backup import restore
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
-from support.cluster_process import wait_until
 from support.node_thread import NodeThread
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster_process import ClusterProcess
 
 ADMIN = "/nacos/v3/admin"
 KEY = {"dataId": "a", "groupName": "G"}
@@ -50,26 +41,3 @@ def test_message_is_audited_and_part_of_a_backup(tmp_path: Path) -> None:
     assert restore.main([str(backup), "--data", str(restored.data)]) == 0
     with restored:
         assert messages(restored.port) == [message, "try it"]
-
-
-@pytest.mark.slow
-@pytest.mark.upgrade
-@pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
-def test_released_member_costs_the_message_but_not_the_change(cluster_of: Callable[..., ClusterProcess]) -> None:
-    cluster = cluster_of()
-    new, other, old = cluster.nodes
-    old.use(RELEASED)
-    cluster.start()
-    wait_for_version([new, other], 1)
-    for number, node in enumerate(cluster.nodes):
-        publish(node.port, str(number), "lost")
-    assert [messages(node.port) for node in cluster.nodes] == [[None] * 3] * 3
-
-    restart(old, sys.executable)
-    wait_for_version(cluster.nodes, VERSION)
-    cluster.leader()
-    publish(new.port, "3", "kept")
-    restart(other, sys.executable)
-    for node in cluster.nodes:
-        wait_until(lambda node=node: messages(node.port)[3:] == ["kept"], WITHIN_S, lambda: "no message")  # type: ignore[misc]
-        assert not any(text in node.errors for text in ("Traceback", "data of this member", "different data"))

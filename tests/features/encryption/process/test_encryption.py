@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import os
 import shutil
 import subprocess
 from typing import TYPE_CHECKING, Any
@@ -31,7 +30,6 @@ if TYPE_CHECKING:
     from support.node_process import StartNode
 
 SECRET = "password=hunter2-hunter2"
-RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
 
 
 def run(*arguments: object) -> int:
@@ -188,23 +186,6 @@ def test_cluster_turns_it_on_member_by_member(cluster_of: Callable[..., ClusterP
         assert "Traceback" not in node.errors
 
 
-@pytest.mark.slow
-@pytest.mark.upgrade
-@pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
-def test_released_version_refuses_an_encrypted_folder_unharmed(key_file: Path, tmp_path: Path) -> None:
-    released = NodeProcess(tmp_path / "node")
-    released.use(RELEASED)
-    with released:
-        wait_published(released, "db", SECRET)
-    with NodeProcess(released.folder, "--data-key-file", str(key_file)) as node:
-        wait_complete(node)
-        assert read_config(node, "db") == SECRET
-    before = read_files(node.data)
-    assert "another version of the format" in refusal(released)
-    lock = node.data / "log" / "lock"
-    assert read_files(node.data) | {lock: b""} == before | {lock: b""}
-
-
 @pytest.mark.thorough
 def test_rotation_is_incomplete_until_every_member_has_the_file(
     cluster_of: Callable[..., ClusterProcess], key_file: Path, capsys: pytest.CaptureFixture[str]
@@ -247,29 +228,3 @@ def test_audit_log_has_no_digest_to_test_guesses_against(start_node: StartNode, 
     node.stop()
     audited = (node.data / "audit.jsonl").read_text()
     assert (audited.count("config.publish"), md5(b"hunter2") in audited) == (2, False)
-
-
-@pytest.mark.slow
-@pytest.mark.upgrade
-@pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
-def test_released_member_works_beside_encrypted_ones(cluster_of: Callable[..., ClusterProcess], key_file: Path) -> None:
-    cluster = cluster_of()
-    *new, old = cluster.nodes
-    old.use(RELEASED)
-    for node in new:
-        node.arguments += ["--data-key-file", str(key_file)]
-    cluster.start()
-    wait_published(old, "db", SECRET)
-    assert status(new[0])[old.address]["state"] == "off"
-    old.stop()
-    shutil.rmtree(old.data)
-    assert run("key", "rotate", key_file) == 0  # the others drop their entries, so it needs a snapshot
-
-    def states() -> set[str]:
-        return {status(node)[node.address]["state"] for node in new}
-
-    wait_until(lambda: states() == {"encrypted"}, PATIENCE_S, lambda: str(status(new[0])))
-    old.launch()
-    wait_ready(old)
-    assert cluster.wait_same(["db"]) == [SECRET]
-    assert [revealing(each.data) for each in cluster.nodes] == [set(), set(), {"snapshot"}]

@@ -19,7 +19,7 @@ from support.discovery_clients import HttpProvider, Provider, Reader, listed
 from support.patience import wait_until
 
 OLD, NEW = "the old secret of the cluster", "the new secret of the cluster"
-RELEASED = os.environ.get("NACOS_CORE_RELEASED_0_6", "")
+RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
 IPS = ("10.0.0.1", "10.0.0.2")
 
 
@@ -115,7 +115,7 @@ def test_leaked_secret_fails_on_open_connections_and_after_restarts(tmp_path, tl
 
 
 @pytest.mark.upgrade
-@pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the releases: make test-upgrade")
+@pytest.mark.skipif(not os.path.exists(RELEASED), reason="needs the last release: make test-upgrade")
 def test_released_member_works_beside_members_with_two_secrets(tmp_path):
     with make_cluster(tmp_path) as cluster:
         released, _, changed = cluster.nodes

@@ -8,9 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from features.review.wire.test_review import OPEN, in_node
-from nacos_core.domain.releases import RESOURCES_VERSION
-from nacos_core.replication.versions import VersionState
+from features.review.wire.test_review import OPEN
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import PROTECTION, REQUEST, Team, User, id_of
@@ -280,13 +278,6 @@ def test_agent_repeats_its_card_and_registers_endpoints_without_a_review(team: T
         assert "'resultCode': 200" in repr(connection.call("AgentEndpointRequest", agent | endpoint, login))
         team.protect(exemptGroups="ai-agent")
         assert "'resultCode': 200" in release("2.0.0")
-
-
-@pytest.mark.usefixtures("old_hashes")
-def test_first_protection_of_a_new_cluster_turns_on_the_check_in_the_log() -> None:
-    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
-        Team(server.port)
-        assert in_node(server, lambda node: node.state_machine[VersionState].used) == RESOURCES_VERSION
 
 
 def test_option_stays_until_it_is_named_or_the_protection_ends(team: Team) -> None:

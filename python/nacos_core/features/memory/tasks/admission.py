@@ -16,13 +16,11 @@ import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NacosCoreError, Overloaded
-from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.needs import Needs
-from nacos_core.features.memory.past import Survey, free_as_released
+from nacos_core.features.memory.past import Survey
 from nacos_core.features.memory.rules import Usage
-from nacos_core.features.memory.tasks.transition import Transition
 from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, walk
 from nacos_core.replication.retention import find_start
 from nacos_core.system.memory import MIB
@@ -62,7 +60,6 @@ class MemoryAdmission:
         self._state = host.context.state
         self.limits = limits
         self.refusals_count = 0
-        self._reach, self._transition = self._state[Reach], Transition(host)
         self.usage = Usage()
         self._measured_index = self._measured_applied_bytes = 0
         """``last_applied`` and ``applied_bytes`` of the replica at the last measurement."""
@@ -79,14 +76,12 @@ class MemoryAdmission:
 
     def troubles(self) -> list["Trouble"]:
         """Return the warnings."""
-        return self.limits.room.find_troubles(self.usage) + self._transition.troubles()
+        return self.limits.room.find_troubles(self.usage)
 
     def admit(self, write: "Write") -> bool:
         """Pass on a write that certainly fits. Others wait for a measurement, and later writes wait behind them."""
         if write.command is self._freeing or type(write.command) is ForgetPast or self._is_stopped:
             return True
-        if write.origin != "forwarded":
-            self._prepare_history()
         try:
             growth = _NO_GROWTH if self.limits.does_leader_check() else write.command.growth(self._state)
         except (*DECODING_ERRORS, NacosCoreError):
@@ -105,7 +100,6 @@ class MemoryAdmission:
         """See ``Step.passes_batch``."""
         if self._waiting:
             return False
-        self._prepare_history()
         if self.limits.does_leader_check():
             return True
         growth = Growth(sum(map(len, batch.entries)) + 2 * ITEM_BYTES * len(batch.entries))  # version and history
@@ -139,10 +133,6 @@ class MemoryAdmission:
         estimated_bytes = self._estimate() if self._replica.is_leader else 0  # only the leader evicts
         rest_seconds = self.usage.find_rest_seconds(self._measuring_seconds, estimated_bytes)
         return now >= self._measured_at + min(rest_seconds, _AGEING_SECONDS)
-
-    def _prepare_history(self) -> None:
-        if not self._reach.is_lasting:
-            self._transition.begin_if_needed(self._estimate(), self.limits.room.limit_bytes)
 
     async def _tidy(self) -> None:
         """Measure, and on the leader delete the old records that must go although no write waits."""
@@ -229,7 +219,7 @@ class MemoryAdmission:
 
     async def _free_for(self, missing_bytes: int) -> bool:
         """Make room for a waiting write. Return False if nothing was deleted."""
-        spare_bytes = self.usage.surplus_bytes // _SPARE_SHARE if self._reach.is_lasting else 0
+        spare_bytes = self.usage.surplus_bytes // _SPARE_SHARE
         has_freed = await self._free(missing_bytes + spare_bytes)
         if has_freed:
             _logger.info("deleted old records, because the memory for stored data is short: bytes=%d", missing_bytes)
@@ -237,7 +227,7 @@ class MemoryAdmission:
 
     async def _free(self, missing_bytes: int) -> bool:
         has_freed = False
-        with suppress(NacosCoreError):  # no majority, or the upgrade is not finished
+        with suppress(NacosCoreError):  # no majority
             for command in await self._plan(missing_bytes):
                 self._freeing = command
                 await self._host.proposer.apply(command)
@@ -245,8 +235,6 @@ class MemoryAdmission:
         return has_freed
 
     async def _plan(self, missing_bytes: int) -> Iterable[Command]:
-        if not self._reach.is_lasting:
-            return free_as_released(self._state, missing_bytes)
         growing = (each.write.command for each in self._waiting if each.growth.bytes_count)
         rollbacks = [part for each in growing for part in walk(each, self._state) if isinstance(part, RollbackConfig)]
         missing_bytes += sum(each.growth(self._state).bytes_count for each in rollbacks)  # their events must stay

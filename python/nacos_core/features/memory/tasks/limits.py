@@ -7,7 +7,6 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Notice
-from nacos_core.domain.releases import MEMORY_LIMITS_VERSION
 from nacos_core.features.memory.rules import Room
 from nacos_core.system.memory import MIB
 
@@ -52,9 +51,9 @@ class MemberLimits:
 
     def does_leader_check(self) -> bool:
         """Return whether another member leads, and decides about the writes that this node forwards."""
-        if self._cluster is None or self._replica.is_leader or not self._replica.leader_id:
+        if self._cluster is None or self._replica.is_leader:
             return False
-        return (self._cluster.version_of(self._replica.leader_id) or 0) >= MEMORY_LIMITS_VERSION
+        return self._cluster.version_of(self._replica.leader_id) is not None
 
     async def exchange(self) -> None:
         """Follow changes of the members, send the limits to those that lack them, and save them. Call this often."""
@@ -77,19 +76,15 @@ class MemberLimits:
 
     def _send(self, node_id: str, table: Table) -> None:
         assert self._cluster is not None, "only a cluster has other members"
-        is_wanted = node_id != self._replica.node_id and self._sent.get(node_id) != table and not self._is_old(node_id)
+        is_wanted = node_id != self._replica.node_id and self._sent.get(node_id) != table
         if is_wanted and self._cluster.is_connected(node_id) and self._cluster.send(node_id, KnownLimits(table)):
             self._sent[node_id] = table
-
-    def _is_old(self, node_id: str) -> bool:
-        version = None if self._cluster is None else self._cluster.version_of(node_id)
-        return version is not None and version < MEMORY_LIMITS_VERSION
 
     def _find_room(self) -> None:
         found = [
             Room(int(self._table[each.node_id][1] * MIB), each.address)
             for each in self._members()
-            if each.node_id in self._table and not self._is_old(each.node_id)
+            if each.node_id in self._table
         ]
         self.room = min(found, default=self.room)
 

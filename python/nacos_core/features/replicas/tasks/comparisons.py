@@ -2,7 +2,7 @@
 
 The leader names the last index of its log, which no member has passed yet. Each member freezes its state when it has
 applied that entry, and computes the digests in a thread. The leader judges the reports (``verdicts``) and sends the
-verdict to all. Nothing is written to the log, so an idle cluster is compared too, and older members are not involved.
+verdict to all. Nothing is written to the log, so an idle cluster is compared too.
 """
 
 import logging
@@ -13,7 +13,6 @@ import trio
 
 from nacos_core._core import __version__
 from nacos_core.consensus.peers.declarations import Notice, Question
-from nacos_core.domain.releases import FIRST_TRACKED_VERSION
 from nacos_core.errors import NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
 from nacos_core.system.troubles import Trouble
@@ -148,7 +147,7 @@ class Comparisons:
 
     async def _compare(self) -> None:
         replica, cluster = self._replica, self._cluster
-        others = [each for each in self._others() if (cluster.version_of(each) or 0) >= FIRST_TRACKED_VERSION]
+        others = [each for each in self._others() if cluster.version_of(each) is not None]
         if not others:
             return
         index, own_id = replica.last_log_index, replica.node_id

@@ -1,14 +1,13 @@
-"""The versions of the members: refuses commands that a member may not know, and records the versions in the log."""
+"""The used version: raises it at the start, refuses commands of a later one, and records the members' versions."""
 
 import logging
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core.consensus.membership.loads import CountClients
-from nacos_core.domain.releases import FIRST_TRACKED_VERSION, RELEASES, SITES_VERSION
+from nacos_core.domain.releases import OLDEST_VERSION, RELEASES, explain_too_old_to_share
 from nacos_core.errors import NacosCoreError, NotReady
+from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.versions import VersionState
@@ -24,8 +23,10 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 RETRY_SECONDS: Final = 1.0
+_BEGIN_RETRY_SECONDS: Final = 0.2
 FOLLOWER_DELAY_SECONDS: Final = 3.0
-"""A follower records a version only if the leader has not done so in this time. An older leader never does."""
+"""A follower records a version only if the leader has not done so in this time."""
+_NO_LEADER: Final = "no leader is known at the moment, try again later"
 
 
 class Versions:
@@ -45,10 +46,10 @@ class Versions:
         self._machine = machine
         self._seen: dict[str, int] = {}
         """Versions from handshakes, by node id. That of a stopped member stays until the log has it."""
-        self._unannounced: set[str] = set()
-        """Connected members that announce no version, until they have shown whether they run the preview."""
-        self._saved_needed = state.needed
-        """The version that the snapshot on disk needs."""
+        self._saved_version = state.used
+        """The used version of the snapshot on disk."""
+        self._obstacle = _NO_LEADER
+        """Why the used version is still too low for writes."""
         self._is_recording = False
         self._changed = trio.Event()
         state.when_changed(self._handle_change)
@@ -74,64 +75,81 @@ class Versions:
         return True
 
     def passes_batch(self, batch: PlainWrites) -> bool:
-        """See ``Step.passes_batch``. All versions know plain publications, but the oldest get another encoding."""
-        return not self._has_older_member
+        """See ``Step.passes_batch``. All versions know plain publications."""
+        return self._has_begun
 
     def encode(self, command: commands.Command) -> bytes:
         """Return the log entry for a command.
 
         Raises:
-            MembersTooOld: not all members are known to have the version that it needs, or the upgrade is unfinished.
+            NotReady: ``begin`` has not succeeded yet.
+            MembersTooOld: it needs a version to which the upgrade is not finished.
         """
-        state = self._state
-        encoded = command.encode_for_older_members() if self._has_older_member else commands.encode(command)
-        needed = 0 if state.used == versions.VERSION else commands.find_needed_version(command, self._machine)
-        founding_version = self._replica.machine.state.founding_version
-        if needed and state.used < founding_version <= self.cluster_version:
-            best = max(each.best_version for each in commands.walk(command, self._machine))
-            needed = max(needed, min(best, founding_version))
-        if needed <= state.used:
-            return encoded
-        try:
-            if not state.allows(needed, founding_version) and not isinstance(command, FinishUpgrade):
-                # The step finishes the upgrade to this program, also if an earlier version would do for the command.
-                older_members = versions.find_older(self.by_address(), versions.VERSION)
-                reason = versions.explain_unfinished(versions.VERSION, older_members)
-                raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
-            return versions.admit(encoded, needed, state.used, self.by_address())
-        except versions.MembersTooOld:
-            if (older := command.for_older_members()) is None:
-                raise
+        used = self._state.used
+        if used == versions.VERSION:
+            return commands.encode(command)
+        if not self._has_begun:
+            raise NotReady(self._obstacle)
+        if (needed := commands.find_needed_version(command, self._machine)) <= used:
+            return commands.encode(command)
+        if isinstance(command, FinishUpgrade):
+            versions.check_members(self.by_address(), needed)
+            return versions.encode_mark(needed, commands.encode(command))
+        if (older := command.for_older_members()) is not None:
             return self.encode(older)
+        reason = versions.explain_unfinished(versions.VERSION, versions.find_older(self.by_address(), versions.VERSION))
+        raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
+
+    async def begin(self) -> bool:
+        """Raise the used version to the lowest one under which this node writes. Return whether it has that one."""
+        if not self._has_begun and self._replica.leader_id:
+            try:
+                await self._proposer.confirm()  # another member may have done it
+                if not self._has_begun:
+                    await self._proposer.apply(Encoded(self._encode_beginning()))
+            except NacosCoreError as error:
+                if str(error) != self._obstacle:
+                    _logger.warning("this node takes no writes yet: %s", error)
+                self._obstacle = str(error)
+        return self._has_begun
+
+    async def keep_beginning(self) -> None:
+        """Repeat ``begin`` until it succeeds."""
+        while not await self.begin():  # noqa: ASYNC110 - no event announces a leader, or room on a disk
+            await trio.sleep(_BEGIN_RETRY_SECONDS)
 
     async def run(self) -> None:
         """Keep log and snapshot up to date with the versions, until cancelled."""
         record_at = float("inf")
         while True:
             self._changed = trio.Event()
-            if (needed := max(self._state.needed, self._find_version_for_sites())) > self._state.used:
-                self._propose(versions.encode_mark(needed))
-            await self._save_needed()
-            for node_id in sorted(self._unannounced):
-                await self._probe(node_id)
+            is_saved = await self._save_version()
             if (record := self._find_record()) is None:
                 record_at = float("inf")
             else:
                 record_at = min(record_at, trio.current_time() + FOLLOWER_DELAY_SECONDS)
                 if self._replica.is_leader or trio.current_time() >= record_at:
                     self._propose(versions.encode_record(record))
-            is_settled = self._cluster is None and self._saved_needed == self._state.needed == self._state.used
-            with trio.move_on_after(float("inf") if is_settled else RETRY_SECONDS):
+            with trio.move_on_after(float("inf") if self._cluster is None and is_saved else RETRY_SECONDS):
                 await self._changed.wait()
 
-    def _find_version_for_sites(self) -> int:
-        """Return the version that the sites need; 0 without sites.
+    @property
+    def _first_version(self) -> int:
+        return max(OLDEST_VERSION, self._replica.machine.state.founding_version)
 
-        A new cluster has no upgrade to finish. Its sites must refuse older nodes all the same.
-        """
-        if not any(member.site for member in self._members()):
-            return 0
-        return max(SITES_VERSION, min(self._replica.machine.state.founding_version, self.cluster_version))
+    @property
+    def _has_begun(self) -> bool:
+        return self._state.used >= self._first_version
+
+    def _encode_beginning(self) -> bytes:
+        # The followers of a leader with this program have passed its handshake. Another leader may still need old ones.
+        if self._version_of(self._replica.leader_id) != versions.VERSION:
+            known = {address: version for address, version in self.by_address().items() if version is not None}
+            if older := versions.find_older(known, OLDEST_VERSION):
+                raise versions.MembersTooOld(explain_too_old_to_share(", ".join(older)))
+        if self._machine[Reach].is_lasting:  # the command would blame the upgrade for expired records
+            return versions.encode_mark(self._first_version)
+        return versions.encode_mark(self._first_version, commands.encode(FinishUpgrade(self._first_version)))
 
     def _members(self) -> tuple["Member", ...]:
         configuration = self._replica.machine.state.configuration
@@ -143,33 +161,15 @@ class Versions:
         return self._seen.get(node_id, self._state.recorded.get(node_id))
 
     def _handle_change(self) -> None:
-        self._has_older_member = any(each < FIRST_TRACKED_VERSION for each in self._state.recorded.values())
-        if self._cluster is not None and self._state.needed:
-            self._cluster.require_version(self._state.needed)
+        if self._cluster is not None:
+            self._cluster.require_version(self._state.used)
         self._changed.set()
 
     def _handle_connected(self, node_id: str) -> None:
         assert self._cluster is not None, "only a cluster has connections"
         if announced := self._cluster.version_of(node_id):
             self._seen[node_id] = announced
-            self._unannounced.discard(node_id)
-        else:
-            if (self._version_of(node_id) or 0) >= FIRST_TRACKED_VERSION:  # it has gone back
-                self._seen[node_id] = FIRST_TRACKED_VERSION - 1
-            self._unannounced.add(node_id)
         self._changed.set()
-
-    async def _probe(self, node_id: str) -> None:
-        """Find out whether a member runs 0.1.0 or the preview: only 0.1.0 adds a report to its number of clients."""
-        assert self._cluster is not None, "only a cluster has other members"
-        if self._cluster.version_of(node_id) is None:
-            self._unannounced.discard(node_id)
-            return
-        with suppress(NacosCoreError):  # it answers once it is ready
-            count = await self._cluster.ask(node_id, CountClients(), RETRY_SECONDS)
-            if node_id in self._unannounced:
-                self._unannounced.remove(node_id)
-                self._seen[node_id] = 0 if count.report is None else 1
 
     def _find_record(self) -> dict[str, int] | None:
         """Return the versions of all members, if this node knows of one that the log lacks."""
@@ -196,11 +196,14 @@ class Versions:
             self._proposer.propose(Encoded(entry), complete)
             self._raft.flush()
 
-    async def _save_needed(self) -> None:
-        """Take a snapshot once a newer command was used: 0.1.0 would skip it in the log, but refuses the snapshot."""
-        needed = self._state.needed
-        if needed > self._saved_needed:
-            with suppress(NotReady):  # ``run`` tries again
+    async def _save_version(self) -> bool:
+        """Take a snapshot after an upgrade, so that older programs refuse the folder. Return whether that is done."""
+        used = self._state.used
+        if used > max(self._saved_version, self._replica.machine.state.founding_version):
+            try:
                 await self._raft.snapshot()
-                self._saved_needed = needed
-                _logger.info("going back to a version before %s is no longer possible", RELEASES[needed])
+            except NotReady:
+                return False
+            self._saved_version = used
+            _logger.info("going back to a version before %s is no longer possible", RELEASES[used])
+        return True

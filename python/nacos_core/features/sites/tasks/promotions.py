@@ -14,7 +14,6 @@ from nacos_core.consensus.raft.configuration import Configuration, MembershipCha
 from nacos_core.consensus.raft.eras import find_first_term, find_owner
 from nacos_core.consensus.raft.state import Role
 from nacos_core.consensus.sites import placement
-from nacos_core.domain.releases import SITES_VERSION
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
 from nacos_core.server.clients.queries import ask_each
@@ -41,7 +40,7 @@ class AskPosition(Question[Position], frozen=True, tag="sites.position"):
 
 
 class CheckSitePromotion(Question[Done], frozen=True, tag="sites.check-promotion"):
-    """A request to the leader for the refusal that a planned promotion would get now. 0.4.0 does not know it."""
+    """A request to the leader for the refusal that a planned promotion would get now."""
 
     site: str
 
@@ -49,8 +48,8 @@ class CheckSitePromotion(Question[Done], frozen=True, tag="sites.check-promotion
 class TakeOver(Question[Done], frozen=True, tag="sites.take-over"):
     """An order to begin a new era. It is answered once the members of the site have voted for one."""
 
-    after_term: int = 0
-    """The order holds only for the next era of the site after this term. 0, from 0.4.0: the receiver's term."""
+    after_term: int
+    """The order holds only for the next era of the site after this term."""
 
 
 class Successor(NamedTuple):
@@ -143,15 +142,8 @@ class SitePromotions:
         leader_id = self._replica.leader_id
         if self._replica.is_leader:
             await self._check_as_leader(site)
-        elif self._cluster.version_of(leader_id) != SITES_VERSION:
+        else:
             await self._cluster.ask(leader_id, CheckSitePromotion(site), 2 * BEGIN_SECONDS)
-        else:  # a leader of 0.4.0 has no dry run, so this member judges by the answers of the others
-            commit_index, positions = self._replica.commit_index, await self._survey()
-            ready_ids = {
-                node_id for node_id, each in positions.items() if each.leader_id and each.last_index >= commit_index
-            }
-            with _refusing():
-                placement.check_promotion(self._configuration, site, ready_ids)
 
     async def _check_as_leader(self, site: str) -> Done:
         await self._raft.call_roll()
@@ -208,7 +200,7 @@ class SitePromotions:
         )
 
     async def _handle_take_over(self, peer: "Identity", question: TakeOver) -> Done:
-        await self._take_over(question.after_term or self._replica.machine.current_term)
+        await self._take_over(question.after_term)
         return Done()
 
     async def _take_over(self, after_term: int) -> None:
