@@ -14,7 +14,7 @@ serve: build
 ## test: the main cases of every feature, with the extension of `serve`; needs no other program
 TESTS ?= $(PLAIN)
 test: extension
-	@$(call test_both,$(TESTS))
+	@$(call test_in_turn,$(TESTS))
 
 ## check: linters, type checks and tests without servers
 check: verify

@@ -1,6 +1,6 @@
 # The installation into .venv
 
-.PHONY: extension test-build optimized
+.PHONY: extension test-build
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -43,8 +43,6 @@ extension:
 ## test-build: `build` with an extension that compiles quickly and checks assertions
 test-build:
 	@$(call install,quick)
-
-optimized: build # its name in version 0.1
 
 .venv/.created: .python-version
 	@rust=$$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml); \

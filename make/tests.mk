@@ -1,7 +1,8 @@
 # Further tests and checks
 
-.PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
-.PHONY: coverage delivery last-version soak test-slow test-stateful model verify rust-tests races fuzz python-tests
+.PHONY: test-main-cases main-clients test-whole test-external test-nacos test-kubernetes test-durability test-upgrade
+.PHONY: test-all chaos coverage delivery last-version soak test-slow test-stateful model races fuzz python-tests
+.PHONY: verify verify-python verify-rust verify-systems rust-tests rust-test-build
 
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
 # because they share servers.
@@ -15,16 +16,31 @@ check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
 FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(call without,examples installed nacos simulation windows)
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-RELEASE := $(TARGET)/release-1f5a7187
+RELEASE_COMMIT := $(shell sed -n 's/^LAST_COMMIT = "\(.*\)"/\1/p' tests/released/__init__.py 2>/dev/null)
+RELEASE := $(TARGET)/release-$(RELEASE_COMMIT)
+test-main-cases test-whole test-upgrade test-slow python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE)/bin/python
 
-# Runs the Rust tests and beside them the Python tests with the options $(1).
-test_both = $(OTHER_MAKE) rust-tests ARGS= >.venv/rust-tests.log 2>&1 & rust=$$!; \
-	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(1); status=$$?; \
+# Runs the Rust tests beside the simulations, which have no deadlines. The tests with real time follow. $(1) selects both.
+test_in_turn = $(OTHER_MAKE) rust-tests ARGS= >.venv/rust-tests.log 2>&1 & rust=$$!; \
+	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(1) tests/simulation --numprocesses=2; status=$$?; \
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
+	$(PYTEST) $(1) $(call without,simulation) || status=1; \
 	exit $$status
 
-## test-ci: `test` with the core's assertions, whole sweeps, mutants, `test-external` and `test-upgrade`
-test-ci: last-version .venv/.test-tools
+MAIN_CASES := $(addprefix tests/sdk/test_,java.py go.py python.py node.py) \
+	$(addprefix tests/console/test_,configs.py publishing.py services.py accounts.py review.py) \
+	$(addprefix tests/compatibility/process/test_,released_data.py rolling_upgrade.py finish_upgrade.py older_members.py)
+
+## test-main-cases: the main cases with official clients, a browser and the last release, and the data of all releases
+test-main-cases: extension .venv/.test-tools last-version main-clients
+	$(PYTEST) -m "not slow" $(MAIN_CASES) --numprocesses=3
+
+main-clients: .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python -c 'import test_go, test_java, test_node, test_python; \
+		test_java.V3.build(); test_go.build(); test_node.build(); test_python.TestPython3.kind.build()'
+
+## test-whole: `test` with the core's assertions, whole sweeps, mutants, `test-external` and `test-upgrade`
+test-whole: last-version .venv/.test-tools
 	$(OTHER_MAKE) test PROFILE=quick SWEEPS=whole TESTS='-m "not slow"'
 
 ## coverage: the Python tests of `test`, or those of TESTS=FOLDER, and the lines and branches that they reach
@@ -36,7 +52,7 @@ coverage: extension .venv/.test-tools .venv/.tests
 	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet --directory $(TARGET)/coverage/html \
 	&& $(BIN)/coverage report && exit $$status
 
-## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
+## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run all` installs them
 test-external: extension .venv/.test-tools .venv/.tests
 	$(PYTEST) -m "external and not slow"
 
@@ -53,37 +69,37 @@ test-kubernetes: extension .venv/.test-tools
 test-durability: extension .venv/.test-tools
 	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
 
-test-upgrade test-ci test-slow python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE)/bin/python
-last-version previous-version: $(RELEASE)/installed
-$(TARGET)/release-%/installed:
+# The last release, without optimization and without its console. It shares the compiled libraries with `test-build`.
+last-version: $(RELEASE)/installed
+$(RELEASE)/installed: | .venv/.maturin
 	$(PYTHON) -m venv --clear $(@D)
-	git archive --prefix=source/ --output $(@D)/source.tar $*
-	env -u CARGO_TARGET_DIR -u PYO3_PYTHON -u VIRTUAL_ENV \
-		CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
-		nice $(@D)/bin/python -m pip install --quiet $(BUILD_OPTIONS) "nacos-core[schema] @ file://$(@D)/source.tar"
+	git archive --prefix=source/ --output $(@D)/source.tar $(RELEASE_COMMIT)
+	tar -xmf $(@D)/source.tar -C $(@D)
+	cd $(@D)/source && CARGO_TARGET_DIR=$(TARGET) CARGO_INCREMENTAL=0 $(CURDIR)/$(BIN)/maturin build --profile quick --locked \
+		--interpreter $(PYO3_PYTHON) --auditwheel skip --compression-method stored --out $(@D)/wheel \
+		$(foreach crate,nacos-core nacos-core-python,--config profile.quick.package.$(crate).opt-level=0)
+	$(@D)/bin/python -m pip install --quiet "$$(echo $(@D)/wheel/*.whl)[schema]"
+	rm -r $(@D)/source $(@D)/source.tar $(@D)/wheel
 	@touch $@
 
-## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
-test-upgrade: extension .venv/.test-tools .venv/.tests previous-version
+## test-upgrade: upgrade clusters of the last release member by member, and go back; needs the git history
+test-upgrade: extension .venv/.test-tools .venv/.tests last-version
 	$(PYTEST) -m upgrade
 
-## test-slow: further seeds, older clients and releases, packages and chaos
-# Chaos has no other test of its priority beside it, because official clients give a request up when the machine is
-# overloaded. Simulations and compilers have no deadlines, so they take the processors while the other tests wait.
-test-slow: extension .venv/.test-tools .venv/.tests
-	@$(OTHER_MAKE) --silent previous-version & releases=$$!; \
-	nice -n 15 $(PYTEST) -m slow tests/simulation --numprocesses=2 --timeout=3600 >.venv/simulations.log 2>&1 & simulations=$$!; \
-	trap 'kill $$releases $$simulations 2>/dev/null; exit 1' INT TERM; \
-	$(PYTEST) -m slow tests/chaos --numprocesses=2; status=$$?; \
-	wait $$releases && $(PYTEST) -m slow $(call without,chaos simulation) || status=1; \
-	wait $$simulations || status=1; \
-	cat .venv/simulations.log; \
+## test-slow: further seeds, older clients, packages and chaos
+# Chaos has no other test beside it, because official clients give a request up when the machine is
+# overloaded.
+test-slow: extension .venv/.test-tools .venv/.tests last-version
+	@status=0; \
+	$(PYTEST) -m slow tests/simulation --numprocesses=2 --timeout=3600 || status=1; \
+	$(PYTEST) -m slow tests/chaos --numprocesses=2 || status=1; \
+	$(PYTEST) -m slow $(call without,chaos simulation) || status=1; \
 	exit $$status
 
-## test-all: linters, `test-windows-reactor`, `test-slow` and `test-ci`; goes on after a failed part, and names it at the end
+## test-all: linters, `test-windows-reactor`, `test-slow` and `test-whole`; goes on after a failed part, and names it at the end
 test-all: PROFILE := quick
 test-all: verify
-	@failed=; for part in test-windows-reactor test-slow test-ci; do \
+	@failed=; for part in test-windows-reactor test-slow test-whole; do \
 		$(OTHER_MAKE) PROFILE=$(PROFILE) $$part || failed="$$failed $$part"; \
 	done; \
 	test -z "$$failed" || { echo "make: these parts of test-all failed:$$failed" >&2; exit 1; }
@@ -114,23 +130,33 @@ model: extension .venv/.test-tools
 	$(BIN)/python -m pytest tests/features/sites/test_era_model.py --verbose -raP
 
 ## verify: linters, type checks and the rules for sources and pages; changes nothing
-verify: extension .venv/.test-tools
-	cargo fmt --all --check
+verify: verify-python verify-rust
+
+verify-python: extension .venv/.test-tools
 	$(BIN)/ruff check --no-cache
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/mypy --strict examples/administration examples/embedded-cluster
-	for system in win32 darwin; do $(BIN)/mypy --platform $$system --cache-dir .mypy_cache/$$system --exclude /container/ || exit; done
 	MYPYPATH=python $(BIN)/python -m mypy.stubtest nacos_core._core --allowlist tests/stubtest-allowlist.txt
 	$(BIN)/python -m pytest --quiet tests/style
-	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
 	$(BIN)/python build_backend/console.py --check
+
+verify-rust: extension
+	cargo fmt --all --check
+	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
+
+## verify-systems: check the types for Windows and macOS
+verify-systems: .venv/.test-tools
+	for system in win32 darwin; do $(BIN)/mypy --platform $$system --cache-dir .mypy_cache/$$system --exclude /container/ || exit; done
 
 # Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
 rust-tests: export PROPTEST_RNG_ALGORITHM := xs# the default generator is slow without optimization
-rust-tests: export CARGO_INCREMENTAL ?= $(if $(filter quick,$(PROFILE)),1,0)# it slows the first build
+rust-tests rust-test-build: export CARGO_INCREMENTAL ?= $(if $(filter quick,$(PROFILE)),1,0)# it slows the first build
 rust-tests:
 	$(RUST_TESTS_$(or $(NACOS_TEST_SWEEPS),whole)) $(ARGS)
+
+rust-test-build: # those of `make test`
+	$(CARGO_TEST) --package nacos-core --lib --no-run
 
 CARGO_TEST := cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet
 RUST_TESTS_whole := $(CARGO_TEST) --package nacos-core --package nacos-load --tests --

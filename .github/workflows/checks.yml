@@ -1,4 +1,4 @@
-# Tests each change, and audits the dependencies.
+# Runs the quick gate for each change, and every test once a week and before a release. Also audits the dependencies.
 name: checks
 on:
   push:
@@ -7,6 +7,8 @@ on:
   schedule:
     - cron: "17 4 * * 1" # vulnerabilities become known without a change
   workflow_call:
+    inputs:
+      stages: { type: string, default: all }
 permissions:
   contents: read
 defaults:
@@ -19,7 +21,10 @@ jobs:
     container:
       image: python:3.14-bookworm
       options: --privileged --init
-    timeout-minutes: 120
+    timeout-minutes: 240
+    env:
+      STAGES: ${{ inputs.stages || (github.event_name == 'schedule' && 'all' || '') }}
+      XDG_CACHE_HOME: /cache
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false, fetch-depth: 0 } # the tests of upgrades build the previous release
@@ -34,7 +39,11 @@ jobs:
           curl --proto =https --silent --show-error --fail https://sh.rustup.rs | sh -s -- -y --default-toolchain 1.100.1
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE" # it belongs to the user of the runner
-      - run: .ci/run
+      - uses: actions/cache@v4 # the compiled Rust libraries, and the last release
+        with:
+          path: /cache/nacos-core-ci
+          key: ci-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'tests/released/__init__.py', '.github/workflows/checks.yml') }}
+      - run: .ci/run $STAGES
 
   audit:
     runs-on: ubuntu-24.04

@@ -76,7 +76,7 @@ def test_attestation_follows_all_jobs_and_runs_no_own_code() -> None:
 def test_changes_are_tested_and_audited() -> None:
     workflow = yaml.safe_load(CHECKS.read_text())
     assert workflow[True].keys() >= {"push", "pull_request"}  # YAML reads `on` as a switch
-    assert [job["steps"][-1]["run"] for job in workflow["jobs"].values()] == [".ci/run", "make audit"]
+    assert [job["steps"][-1]["run"] for job in workflow["jobs"].values()] == [".ci/run $STAGES", "make audit"]
 
 
 def test_workflow_uses_the_versions_of_the_project() -> None:

@@ -57,22 +57,39 @@ def test_help_begins_with_the_targets_of_a_newcomer() -> None:
     assert [line.partition(":")[0] for line in lines[:2]] == ["make serve", "make test"]
 
 
-@pytest.mark.parametrize("broken", ["test-windows-reactor", "test-slow", "test-ci", "none"])
+@pytest.mark.parametrize("broken", ["test-windows-reactor", "test-slow", "test-whole", "none"])
 def test_all_runs_every_part_and_names_the_failed_one(tmp_path: Path, broken: str) -> None:
     (tmp_path / "part").write_text(f'echo "$2"; test "$2" != {broken}')
     command = ["make", "--silent", "--assume-old=verify", "test-all", f"OTHER_MAKE=sh {tmp_path / 'part'}"]
     done = subprocess.run(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True)
-    assert done.stdout.split() == ["test-windows-reactor", "test-slow", "test-ci"]
+    assert done.stdout.split() == ["test-windows-reactor", "test-slow", "test-whole"]
     assert (done.returncode != 0) == (f"test-all failed: {broken}\n" in done.stderr) == (broken != "none")
 
 
-@pytest.mark.parametrize("broken", ["previous-version", "slow tests/chaos", "slow tests/simulation", "ignore", "none"])
+@pytest.mark.parametrize("broken", ["slow tests/chaos", "slow tests/simulation", "ignore", "none"])
 def test_slow_fails_with_any_of_its_jobs(tmp_path: Path, broken: str) -> None:
     shutil.copy(ROOT / "Makefile", tmp_path)
     shutil.copytree(ROOT / "make", tmp_path / "make")
-    (tmp_path / ".venv").mkdir()
     (tmp_path / "job").write_text(f'case "$*" in *"{broken}"*) exit 1;; esac')
-    ready = [f"--assume-old={each}" for each in ("extension", ".venv/.test-tools", ".venv/.tests")]
+    ready = [f"--assume-old={each}" for each in ("extension", ".venv/.test-tools", ".venv/.tests", "last-version")]
     command = ["make", *ready, "test-slow", "OTHER_MAKE=sh job", "PYTEST=sh job"]
     done = subprocess.run(command, cwd=tmp_path, env={"PATH": os.environ["PATH"]}, capture_output=True)
     assert (done.returncode == 0) == (broken == "none")
+
+
+@pytest.mark.parametrize("broken", ["rust-tests", "tests/simulation --num", "--ignore-glob=tests/simulation", "none"])
+def test_test_runs_all_its_parts_and_fails_with_any(tmp_path: Path, broken: str) -> None:
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    shutil.copytree(ROOT / "make", tmp_path / "make")
+    (tmp_path / ".venv").mkdir()
+    (tmp_path / "job").write_text(f'echo >>jobs; echo test result; case "$*" in *"{broken}"*) exit 1;; esac')
+    command = ["make", "--assume-old=extension", "test", "OTHER_MAKE=sh job", "PYTEST=sh job"]
+    done = subprocess.run(command, cwd=tmp_path, env={"PATH": os.environ["PATH"]}, capture_output=True)
+    assert (done.returncode == 0, (tmp_path / "jobs").read_text()) == (broken == "none", 4 * "\n")
+
+
+def test_main_cases_exist() -> None:
+    command = ["make", "--silent", "--eval=show: ; @echo $(MAIN_CASES)", "show"]
+    files = subprocess.check_output(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True).split()
+    assert files
+    assert [each for each in files if not (ROOT / each).exists()] == []

@@ -1,4 +1,4 @@
-"""Sweeps over routes, seeds, platforms or repetitions. `make test` runs a part; `.ci/run` and pytest alone run all.
+"""Sweeps over routes, seeds, platforms or repetitions. `make test` runs a part, and pytest alone runs all.
 
 A sweep inside a test uses `part` or `extent`. The marker `sweep(count)` keeps `count` cases of a test in the part.
 The part leaves out the tests with the marker `thorough`. This module is also the plugin for both markers.
