@@ -239,6 +239,8 @@ def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
             for at, (one, other) in enumerate(zip(recorded, found, strict=True))
             for each in compare(one, other, f"{where}/{at}")
         ]
+    if where.endswith("/difference") and isinstance(recorded, str) and isinstance(found, str):  # without its context
+        recorded, found = ([line for line in each.splitlines() if line[:1] in "+-"] for each in (recorded, found))
     return [] if recorded == found else [f"{where}: {recorded!r} is now {found!r}"]
 
 

@@ -23,7 +23,7 @@ LAYERS = (
     "replication",
     "consensus",
     "server",
-    "features",
+    "features old_data",
     "seeds",
     "client",
     "node",
@@ -33,7 +33,7 @@ LAYERS = (
     "cli moved container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
-SERVER_SIDE = {"settings", "replication", "consensus", "server", "features", "node"}
+SERVER_SIDE = {"settings", "replication", "consensus", "server", "features", "old_data", "node"}
 CLIENT_SIDE = {"seeds", "client", "integrations"}
 """The two sides stand beside each other, on the folders below ``replication``."""
 OUTSIDE_PLATFORMS = [path for path in sorted(SOURCE.rglob("*.py")) if path.parent != SOURCE / "system/platforms"]
@@ -71,7 +71,7 @@ def is_pure(path: Path) -> bool:
     match parts_of(path):
         case ("features", "backup", *_) | ("domain", "backups"):
             return False  # it is about files
-        case ("formats" | "domain", *_):
+        case ("formats" | "domain" | "old_data", *_):
             return True
         case ("features", _, name, *below):
             return IMPURE_IN_FEATURES.isdisjoint((name, *below))

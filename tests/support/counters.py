@@ -1,7 +1,6 @@
 """An example of a replicated feature: named counters. docs/development/contributing.md walks through it."""
 
 import sys
-from typing import ClassVar
 
 import msgspec
 
@@ -32,7 +31,6 @@ class Counters:
 
 
 class Increment(Command, frozen=True, tag="counter.increment"):
-    min_version: ClassVar[int] = 2
     name: str
 
     def parts(self, state: StateMachine) -> Parts:

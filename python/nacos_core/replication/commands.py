@@ -83,11 +83,8 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """
 
     min_version: ClassVar[int] = 0
-    """The first version that knows this command. A new command sets it to the present number of ``versions.VERSION``,
-    and gets a row in docs/scripts/tables.py."""
-
-    best_version: ClassVar[int] = 0
-    """A later version that does more with this command. The command uses it if that needs no step of the operator."""
+    """A command that the last release lacks sets this to its gate in ``domain/releases.py``, and gets a row in
+    docs/scripts/tables.py. It is refused until the upgrade is finished."""
 
     need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
     """Its need of the memory for stored data (docs/reference/limits.md). Commands that keep applications and accounts
@@ -124,17 +121,9 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         """Return the version that its own fields need. ``find_needed_version`` adds that of its parts."""
         return self.min_version
 
-    def was_refused(self, outcome: RawOutcome) -> bool:
-        """Return whether an outcome means that nothing has changed, so that older programs may skip this command."""
-        return isinstance(outcome, Refusal)
-
     def for_older_members(self) -> "Command | None":
-        """Return the command to use while the cluster refuses this one: the same change without an optional part."""
+        """Return the command to use until the upgrade is finished: the same change without an optional part."""
         return None
-
-    def encode_for_older_members(self) -> bytes:
-        """Return an equivalent encoding that members of 0.1.0 apply faster."""
-        return encode(self)
 
     def apply(self, state: Any, index: int, now_ms: int) -> RawOutcome:
         """Change the state, with the same result on every member.

@@ -58,7 +58,6 @@ class RolloutEvidence(msgspec.Struct, rename="camel"):
     """The other fields in words."""
     addresses_count: int
     clients_count: int
-    """0 while the upgrade from 0.2.0 is not finished."""
     instances_count: int
     """Registered instances of these clients."""
     applied_count: int

@@ -5,13 +5,13 @@ import pytest
 
 from nacos_core._core import Hub
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_store import released
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, build_reversals, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
+from nacos_core.old_data import limited_records
 from nacos_core.replication.commands import encode
 
 
@@ -66,7 +66,7 @@ def test_only_configurations_with_later_events_are_compared_again(monkeypatch, i
 
 
 def test_records_are_bounded_and_survive_a_snapshot(monkeypatch):
-    monkeypatch.setitem(released.LIMITS, "apply", (2, 100))
+    monkeypatch.setitem(limited_records.LIMITS, "apply", (2, 100))
     state, restored = make_state(), make_state()
     assert "applies" not in state.freeze().pieces
     for content in (b"1", b"2", b"3"):

@@ -7,16 +7,11 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
-from features.replicas.test_replicas import apply, settle, until
 from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
-from nacos_core.features.config.transactions import Transaction
-from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import encode
-from nacos_core.replication.versions import MembersTooOld, VersionState
 from replication.test_state_machine import KEY, a_hub, as_run
-from support.distro_nodes import Nodes, play
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -67,37 +62,6 @@ def test_core_applies_only_publications_without_a_message() -> None:
 
 
 @pytest.mark.parametrize("command", STORY)
-def test_only_a_message_needs_the_new_version(command: Command) -> None:
+def test_message_is_described(command: Command) -> None:
     explained = because(command, "why")
-    assert (command.needed_version(), command.for_older_members()) == (0, None)
-    assert (explained.needed_version(), explained.for_older_members()) == (2, command)
     assert explained.describe()[1] in ("why", "release g: why")  # type: ignore[index]
-
-
-def test_transaction_needs_the_version_of_its_parts() -> None:
-    parts = ([], [RemoveConfig(*KEY)], [RemoveConfig(*KEY, message="why")])
-    assert [Transaction(*KEY, "", [PUBLISH], list(each)).needed_version() for each in parts] == [0, 0, 2]
-
-
-def test_older_member_costs_the_message_but_not_the_change(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def story(nodes: Nodes) -> None:
-        *_, follower = members = await settle(nodes)
-        with monkeypatch.context() as mixed:
-            mixed.setattr(Versions, "by_address", lambda self: {"n1:8848": 2, "n2:8848": 2, "n3:8848": 1})
-            await apply(follower, because(PUBLISH, "lost"))
-            with pytest.raises(MembersTooOld):
-                await apply(follower, PublishGray(*KEY, "g", 0, "tagv2", "a=b", b"2", "", message="why"))
-        assert follower.state_machine[VersionState].used == 0
-        await apply(follower, RemoveConfig(*KEY, message="kept"))
-        await until(lambda: all(messages(each.state_machine.hub) == ["", "kept"] for each in members))
-
-    play(story)
-
-
-@pytest.mark.parametrize(("message", "items_count"), [("", 18), ("why", 19)])
-def test_publication_for_older_members_has_no_empty_message(message: str, items_count: int) -> None:
-    """The core of 0.1.0 reads 18 items, and leaves a longer publication to Python."""
-    command = PublishConfig("public", "G", "a", b"1", "text", omitted=3, message=message)
-    encoded = command.encode_for_older_members()
-    assert len(msgspec.msgpack.decode(encoded)) == items_count
-    assert msgspec.msgpack.decode(encoded, type=PublishConfig) == command

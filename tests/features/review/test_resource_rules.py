@@ -11,7 +11,7 @@ from features.review.test_review_rules import new_state, run, save
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT
-from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest
+from nacos_core.features.review.commands.authoring import SaveResourceRequest
 from nacos_core.features.review.commands.decisions import ApproveRequest, RunDueRequest
 from nacos_core.features.review.commands.protections import Protect, ProtectWithAi
 from nacos_core.features.review.state import Reviews
@@ -53,14 +53,6 @@ def test_log_is_applied_as_in_0_2_0_until_version_3_is_used() -> None:
     state.apply([(1, 1, versions.encode_mark(3))])
     assert "is protected" in run(state, publish(state, "2.0.0"))[1]
     assert run(state, ApproveRequest(1, "bob", 1, "")) == "applied", "an older request stays valid"
-
-
-def test_only_a_request_with_a_copy_has_a_form_for_older_members() -> None:
-    state = new_state()
-    assert type(request_for(publish(state, "1.0.0", "greeting")).for_older_members()) is SaveRequest
-    assert request_for(publish(state, "1.0.0")).for_older_members() is None
-    assert ProtectWithAi("prod", ["r"], None, covers_ai=False).for_older_members() == Protect("prod", ["r"])
-    assert ProtectWithAi("prod", covers_ai=True).for_older_members() is None
 
 
 def test_option_is_in_snapshots_only_while_it_is_set() -> None:

@@ -8,7 +8,6 @@ from typing import get_args
 import msgspec
 import pytest
 
-from nacos_core.domain.releases import EVIDENCE_VERSION, REASON_CODES_VERSION
 from nacos_core.features import rollouts
 from nacos_core.features.change_store.reasons import Reason, to_stored
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
@@ -17,8 +16,8 @@ from nacos_core.features.rollouts.evidence import Evidence, Verdict
 from nacos_core.features.rollouts.findings import Trouble
 from nacos_core.features.rollouts.reasons import PHRASES, say
 from nacos_core.features.rollouts.state import Tally
-from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
 from nacos_core.features.rollouts.tasks.probes import explain_failure
+from nacos_core.old_data.stored_reasons import hide_names, list_parts
 from nacos_core.replication.commands import encode
 from nacos_core.system.outbound import CAUSES, NotReached
 from support.rollout_reasons import check_translated, read_translations
@@ -97,23 +96,18 @@ def test_argument_that_looks_like_a_phrase_stays_an_argument():
     assert (part.code, part.arguments) == ("paused-by", {"user": "a person"})
 
 
-@pytest.mark.parametrize("version", [REASON_CODES_VERSION - 1, REASON_CODES_VERSION])
+@pytest.mark.parametrize("version", [5, 6])
 @pytest.mark.parametrize("count", [1, 9])
 def test_names_are_hidden_in_both_forms(version, count):
     cohorts = [Cohort(KEY, ("prod", "G", f"s{number}"), (), 1) for number in range(count)]
     stored = to_stored(add_names(say("no-canary"), cohorts), version)
-    assert isinstance(stored, Reason) == (version == REASON_CODES_VERSION)
+    assert isinstance(stored, Reason) == (version == 6)
     check_translated(stored)
     assert hide_names(stored) == to_stored(say("no-canary"), version)
 
 
-def test_older_members_get_the_english_text_and_lose_the_evidence_last():
-    def build(reason):
-        decision = EndRollout(KEY, 1, 1, Tally(), Tally(), "taken-back", reason)
-        return DecideWithEvidence(decision, Evidence(verdicts=(Verdict("url", "bad", reason),)))
-
-    coded, english = build(say("query-zero")), build("the result is 0")
-    assert msgspec.msgpack.decode(encode(coded), type=DecideWithEvidence) == coded
-    assert (coded.needed_version(), coded.decision.needed_version()) == (REASON_CODES_VERSION, REASON_CODES_VERSION)
-    assert (coded.for_older_members(), coded.decision.for_older_members()) == (english, english.decision)
-    assert (english.needed_version(), english.for_older_members()) == (EVIDENCE_VERSION, english.decision)
+@pytest.mark.parametrize("reason", [say("query-zero"), "the result is 0"])
+def test_decision_is_decoded_with_both_forms(reason):
+    decision = EndRollout(KEY, 1, 1, Tally(), Tally(), "taken-back", reason)
+    command = DecideWithEvidence(decision, Evidence(verdicts=(Verdict("url", "bad", reason),)))
+    assert msgspec.msgpack.decode(encode(command), type=DecideWithEvidence) == command

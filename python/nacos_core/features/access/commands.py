@@ -11,8 +11,6 @@ if TYPE_CHECKING:
 
 
 class _OfNamespace(Command, frozen=True):
-    min_version = 5
-
     namespace: str
 
     def parts(self, state: "StateMachine") -> Parts:

@@ -1,6 +1,6 @@
 """The command of the log for the AI registry. The node that gets a request applies the rules."""
 
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -27,8 +27,6 @@ AI_RESOURCE: Final = "AI resource"
 
 class ChangeResource(Command, frozen=True, tag="ai.change"):
     """Replace or remove a resource, provided that it has not changed since the caller read it."""
-
-    min_version: ClassVar[int] = 2
 
     namespace: str
     kind: str

@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Any, get_args
 
-from nacos_core.domain.releases import RECORDS_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.replication.commands import Command, Parts, RawOutcome, encode
 from nacos_core.results.changes import BulkKind, Kind
@@ -13,8 +12,6 @@ if TYPE_CHECKING:
 
 class PartOf(Command, frozen=True, tag="change.part"):
     """Apply a command as a part of a change. The first part with an effect begins the record."""
-
-    min_version = RECORDS_VERSION
 
     change: Any
     """A command; after decoding, the list of its fields."""
@@ -34,9 +31,6 @@ class PartOf(Command, frozen=True, tag="change.part"):
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
 
-    def for_older_members(self) -> Command:
-        return self.unwrap()
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         store, last_id = state[ChangeStore], state.hub.configs.last_event_id
         outcome = state.apply_command(self._decode(state), index, now_ms)
@@ -53,7 +47,6 @@ class PartOf(Command, frozen=True, tag="change.part"):
 class NoteBulkWrite(Command, frozen=True, tag="config.bulk"):
     """Record earlier events as one change. Only 0.3.0 proposes it."""
 
-    min_version = 3
     need = "nothing"
 
     kind: BulkKind

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import LASTING_VERSION
+from nacos_core.old_data.rules import rules_at
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class Reach:
     @property
     def is_lasting(self) -> bool:
         """Whether the fixed limits of 0.4.0 have ended."""
-        return self._versions.used >= LASTING_VERSION
+        return rules_at(self._versions.used).history_lasts
 
     def find_latest(self, concerns: Callable[[Key, str], bool]) -> int:
         """Return the time of the latest deleted record of some objects and users; 0 if there is none."""

@@ -4,7 +4,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
-from nacos_core.domain.releases import REASON_CODES_VERSION
+from nacos_core.old_data.rules import rules_at
 
 
 class Phrase(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -35,9 +35,9 @@ class Reason(msgspec.Struct, frozen=True, array_like=True, gc=False):
 NO_REASON: Final = Reason()
 
 StoredReason: TypeAlias = Reason | str
-"""A text has no codes: a person has written it, or it was stored before ``REASON_CODES_VERSION``."""
+"""A text has no codes: a person has written it, or it was stored before ``Rules.stores_reason_codes``."""
 
 
 def to_stored(reason: StoredReason, used_version: int) -> StoredReason:
     """Return the form of a reason that all members of a cluster can read."""
-    return reason if reason and used_version >= REASON_CODES_VERSION else str(reason)
+    return reason if reason and rules_at(used_version).stores_reason_codes else str(reason)

@@ -57,7 +57,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     user: str | None = None
     message: str = ""
     number: int = 0
-    """From the same counter as the ids of events. 0: it was recorded before ``RECORDS_VERSION``."""
+    """From the same counter as the ids of events. 0: it was recorded before ``Rules.numbers_changes``."""
     last_id: int = 0
     """That counter after its latest part."""
     state: State = "done"

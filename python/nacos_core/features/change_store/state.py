@@ -8,10 +8,10 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import LASTING_VERSION, RECORDS_VERSION
-from nacos_core.features.change_store import released
 from nacos_core.features.change_store.reasons import StoredReason
 from nacos_core.features.change_store.records import ConfigItem, InstanceItems, Record, ValueItem
+from nacos_core.old_data import limited_records
+from nacos_core.old_data.rules import rules_at
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.changes import Kind, State
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 RECORDS_COUNT_MAX: Final = 5000
 RECORDS_BYTES_MAX: Final = 8 * 1024 * 1024
-"""Before ``LASTING_VERSION``, the oldest closed records go beyond one of these limits, until a tenth is free.
+"""Before ``Rules.history_lasts``, the oldest closed records go beyond one of these limits, until a tenth is free.
 Afterwards, this number of records stays even after the retention time."""
 _NUMBER_CHARACTERS_MAX: Final = 18
 _COUNTED: Final = ("apply", "bulk", "instance", "rollout")
@@ -56,7 +56,7 @@ class _Draft(msgspec.Struct):
     number: int = 0
 
 
-class SavedChanges(released.ReleasedRecords):
+class SavedChanges(limited_records.ReleasedRecords):
     """The pieces of a snapshot."""
 
     change_records: list[Record] = msgspec.field(default_factory=list)
@@ -89,7 +89,7 @@ class ChangeStore:
     @property
     def is_numbering(self) -> bool:
         """Whether changes get numbers. Until then only the kinds that 0.3.0 knows are recorded."""
-        return self._versions.used >= RECORDS_VERSION
+        return rules_at(self._versions.used).numbers_changes
 
     def find(self, id: str) -> Record | None:
         """Return the record with any of its ids, or with that of one of its events."""
@@ -230,9 +230,9 @@ class ChangeStore:
         elif draft.origin is not None:
             kind, user, message = draft.origin
             record = replace(Record(tuple(draft.names), kind, now_ms, user, message), **draft.fields)
-            if (reduced := released.reduce(record)) is not None:
+            if (reduced := limited_records.reduce(record)) is not None:
                 self._add(reduced)
-                self._remove(released.find_surplus(self, reduced.first_kind))
+                self._remove(limited_records.find_surplus(self, reduced.first_kind))
 
     def _record(self, draft: _Draft, ids_count: int, now_ms: int) -> None:
         events_count = ids_count - bool(draft.number)  # ``identify`` is called after the last event
@@ -249,7 +249,7 @@ class ChangeStore:
         number = record.number or draft.number or self._configs.reserve_id()
         self._add(replace(record, number=number, last_id=self._configs.last_event_id))
         is_over = len(self._records) > RECORDS_COUNT_MAX or self._bytes_count > RECORDS_BYTES_MAX
-        if is_over and self._versions.used < LASTING_VERSION:
+        if is_over and not rules_at(self._versions.used).history_lasts:
             self._trim(record.key)
 
     def _find_earlier(self, draft: _Draft) -> Record | None:

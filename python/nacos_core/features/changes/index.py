@@ -11,10 +11,10 @@ from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import ChangeStore, is_number, read_event_id
 from nacos_core.features.changes.items import find_items
 from nacos_core.features.changes.model import Change, rank_of
-from nacos_core.features.changes.released import ReleasedChanges, is_gray_promotion
 from nacos_core.features.config.history import Setbacks, read_events
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.old_data.unrecorded_changes import ReleasedChanges, is_gray_promotion
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent

@@ -1,6 +1,6 @@
 """The command that corrects the time of the log."""
 
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 
@@ -12,7 +12,6 @@ class ShiftTime(Command, frozen=True, tag="time.shift"):
     """Set the difference between the stamps of entries and the date. Leases and pauses keep their remaining time."""
 
     need = "nothing"
-    min_version: ClassVar[int] = 3
     shift_ms: int
 
     def parts(self, state: "StateMachine") -> Parts:

@@ -10,7 +10,6 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
-from nacos_core.domain.releases import FORMER_SECRETS_VERSION, RECORDS_VERSION, VALUES_VERSION
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_store.records import ConfigItem, ValueItem
 from nacos_core.features.change_store.state import ChangeStore
@@ -79,8 +78,6 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     The outcome is the number of the apply. A refusal for a changed configuration is ``CasMismatch``.
     """
 
-    min_version = 2
-    best_version = RECORDS_VERSION
     need = "nothing"
 
     changes: list[ConfigChange]
@@ -276,9 +273,6 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
 class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
     """An apply that also changes named values, and fills in all templates that refer to them (reference/values.md)."""
 
-    min_version = VALUES_VERSION
-    best_version = FORMER_SECRETS_VERSION
-
     values: list[ValueChange] = msgspec.field(default_factory=list)
 
     def parts(self, state: "StateMachine") -> Parts:
@@ -301,8 +295,6 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
 
 class UndoChange(ApplyChanges, frozen=True, tag="config.undo"):
     """An apply that takes back a change which was no apply."""
-
-    min_version = 3
 
     change_id: str = ""
 

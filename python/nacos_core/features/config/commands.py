@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.domain.config.attributes import IS_TEMPLATE, Omitted
-from nacos_core.domain.releases import VALUES_VERSION
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.replication.commands import (
     ITEM_BYTES,
@@ -24,9 +23,6 @@ from nacos_core.replication.commands import (
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
     from nacos_core.replication.state_machine import StateMachine
-
-_WITHOUT_MESSAGE: Final = b"\xdc\x00\x12"
-"""Start of a msgpack array of 18 items: the tag of a publication and its fields before the message."""
 
 
 class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
@@ -79,11 +75,6 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
     def growth(self, state: "StateMachine") -> Growth:
         return Growth(len(self.content) + len(self.schema or "") + len(self.encrypted_data_key) + 2 * ITEM_BYTES)
 
-    def encode_for_older_members(self) -> bytes:
-        """Leave out an empty message, because the core of 0.1.0 passes a publication with a new field to Python."""
-        encoded = encode(self)
-        return encoded if self.message else _WITHOUT_MESSAGE + encoded[len(_WITHOUT_MESSAGE) : -1]
-
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         outcome, has_changed = state.hub.configs.publish(now_ms, encode(self._for_core()), self._fill(state))
         if has_changed:
@@ -103,8 +94,6 @@ class PublishWithValues(PublishConfig, frozen=True, tag="config.publish.values")
     This is no field of ``PublishConfig``: requests for review store that, and members compare its bytes.
     """
 
-    min_version = VALUES_VERSION
-
     values: str = IS_TEMPLATE
     """Empty: the content is plain."""
 
@@ -114,9 +103,6 @@ class PublishWithValues(PublishConfig, frozen=True, tag="config.publish.values")
 
     def growth(self, state: "StateMachine") -> Growth:
         return Growth(super().growth(state).bytes_count + self._finished_bytes(state))
-
-    def encode_for_older_members(self) -> bytes:
-        return encode(self)
 
     def _for_core(self) -> PublishConfig:
         """Return it with its own type, which the finished content is quoted for."""

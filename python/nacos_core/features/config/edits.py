@@ -4,14 +4,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-import msgspec
-
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import ENV_VERSION, MESSAGES_VERSION, WIDE_INPUT_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import Values
-from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, walk
 
 if TYPE_CHECKING:
@@ -47,9 +43,6 @@ class OfConfig(Command, frozen=True):
     def key(self) -> Key:
         """Namespace, group and data id."""
         return self.namespace, self.group, self.data_id
-
-    def needed_version(self) -> int:
-        return max(self.min_version, 0 if (self.group + self.data_id).isascii() else WIDE_INPUT_VERSION)
 
     def describe(self) -> tuple[str, str]:
         return f"{self.namespace}:{self.group}:config/{self.data_id}", ""
@@ -110,13 +103,6 @@ class ConfigEdit(OfConfig, frozen=True):
             if (filling := self._fill(state)) is not None:
                 return len(filling.content)
         return 0
-
-    def needed_version(self) -> int:
-        is_env = getattr(self, "type", "") == ENV_TYPE
-        return max(super().needed_version(), MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
-
-    def for_older_members(self) -> Command | None:
-        return msgspec.structs.replace(self, message="") if self._message else None
 
     def describe(self) -> tuple[str, str]:
         return super().describe()[0], self._message

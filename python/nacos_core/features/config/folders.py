@@ -90,7 +90,6 @@ def _mark(state: "StateMachine", keys: Iterable[Key], user: str | None) -> None:
 class ApplyFolder(ApplyWithValues, frozen=True, tag="config.apply.folder"):
     """An apply whose changes come from a folder. It marks them when it takes effect, so also after a review."""
 
-    min_version = FOLDERS_VERSION
     shown_tag = "config.apply"
 
     def parts(self, state: "StateMachine") -> Parts:
@@ -109,8 +108,6 @@ class ApplyFolder(ApplyWithValues, frozen=True, tag="config.apply.folder"):
 
 class ConfirmFolder(Command, frozen=True, tag="config.confirm"):
     """Mark versions that a folder has as well. Those that have changed meanwhile are skipped."""
-
-    min_version = FOLDERS_VERSION
 
     revisions: list[tuple[Key, str]]
     source_user: str | None = None

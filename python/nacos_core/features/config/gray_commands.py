@@ -3,7 +3,6 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.domain.config.attributes import IS_TEMPLATE
-from nacos_core.domain.releases import TAGV2_VERSION, VALUES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, NewVersion, OfConfig
@@ -15,7 +14,7 @@ if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
     from nacos_core.replication.state_machine import StateMachine
 
-_KIND_VERSIONS: Final = {"tagv2": TAGV2_VERSION, "tagv2-multi": TAGV2_VERSION}
+
 """The first version that knows a kind of gray rule."""
 
 
@@ -67,9 +66,6 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
         release = find_release(configs, self.key, self.name)
         return super().replaced_versions(configs) + ([] if release is None else [release.config])
 
-    def needed_version(self) -> int:
-        return max(super().needed_version(), _KIND_VERSIONS.get(self.kind, 0))
-
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
         return self.store(state, now_ms, self._fill(state))
 
@@ -99,8 +95,6 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
 
 class PublishGrayTemplate(PublishGray, frozen=True, tag="gray.publish.values"):
     """Create or replace a gray release whose content is a template."""
-
-    min_version = VALUES_VERSION
 
     @property
     def values(self) -> str:

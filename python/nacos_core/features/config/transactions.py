@@ -33,10 +33,6 @@ class Transaction(OfConfig, frozen=True, tag="transaction"):
     def parts(self, state: "StateMachine") -> Parts:
         return *self.publications, *self.others
 
-    def needed_version(self) -> int:
-        """Return that of its parts. Unlike the other commands that have parts, it needs no version itself."""
-        return max((each.needed_version() for each in (*self.publications, *self.others)), default=0)
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         if state.hub.configs.md5(*self.key) != self.md5:
             return Refusal("cas")

@@ -1,8 +1,8 @@
 """Commands of the log for locks."""
 
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.locks.model import MUTEX, Claimant, Link, LockResult, Name
+from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of
 
@@ -41,9 +41,6 @@ class ReleaseLock(_OfLocks, frozen=True, tag="lock.release"):
     """Release it only if this is its fencing token; 0: regardless of its owner. The first release ignores it."""
     kind: str = MUTEX
 
-    def needed_version(self) -> int:
-        return 0 if self.kind == MUTEX else 2
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Locks].release(self.key, now_ms, self.token, self.kind)
 
@@ -69,14 +66,8 @@ class ExpireLocks(_OfLocks, frozen=True, tag="lock.expire"):
 class ClaimantCommand(_OfLocks, frozen=True):
     """A request of a claimant. The outcome is an encoded ``LockResult``. ``Locks`` explains the fields."""
 
-    min_version: ClassVar[int] = 2
     name: Name
     claimant: Claimant
-
-    def was_refused(self, outcome: RawOutcome) -> bool:
-        if isinstance(outcome, str):
-            return LockResult.decode(outcome).status not in ("done", "waiting")
-        return super().was_refused(outcome)
 
 
 class ClaimLock(ClaimantCommand, frozen=True, tag="lock.claim"):
@@ -140,7 +131,6 @@ class DisconnectLocks(_OfLocks, frozen=True, tag="lock.disconnect"):
     """End up to ``count_max`` locks and waits of connections that have ended. The outcome is their number."""
 
     need = "nothing"
-    min_version: ClassVar[int] = 2
     links: tuple[Link, ...]
     grace_ms: int
     count_max: int
@@ -153,7 +143,6 @@ class ProlongLocks(_OfLocks, frozen=True, tag="lock.prolong"):
     """Give claimants ``grace_ms`` to renew their locks, after a time in which they could not."""
 
     need = "nothing"
-    min_version: ClassVar[int] = 3
     grace_ms: int
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:

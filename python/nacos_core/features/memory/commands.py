@@ -4,7 +4,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.features.change_store.reach import Loss, Reach
 from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import ChangeStore
@@ -19,7 +18,6 @@ if TYPE_CHECKING:
 class ForgetPast(Command, frozen=True, tag="history.forget"):
     """Delete old records. It names each one, so members agree even if they measure other sizes."""
 
-    min_version = LASTING_VERSION
     need = "nothing"
 
     event_ids: list[int] = msgspec.field(default_factory=list)

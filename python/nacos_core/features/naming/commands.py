@@ -51,9 +51,6 @@ class _OfInstance(_OfService, frozen=True):
 
     instance: bytes
 
-    def needed_version(self) -> int:
-        return wide_input.find_version(self._key, self.instance)
-
     def describe(self) -> tuple[str, str]:
         return self._resource, describe_instance(self.instance)
 
@@ -86,9 +83,6 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
     need = "reserve"
 
     change: bytes
-
-    def needed_version(self) -> int:
-        return wide_input.find_version(self._key, self.change)
 
     def growth(self, state: "StateMachine") -> Growth:
         return super().growth(state) if may_add_data(self.change) else Growth()

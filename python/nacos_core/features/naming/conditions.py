@@ -11,7 +11,6 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import CONDITIONS_VERSION
 from nacos_core.features.naming.losses import FLAPPING_MS, PLANNED_REASONS, Losses
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.results.naming import Event, State
@@ -155,7 +154,6 @@ class Conditions:
 class NoteConditions(Command, frozen=True, tag="services.note"):
     """Store the conditions that the leader has found, unless a person has dismissed the old ones meanwhile."""
 
-    min_version = CONDITIONS_VERSION
     need = "reserve"
 
     changes: list[tuple[Key, Condition, Condition]]
@@ -174,7 +172,6 @@ class NoteConditions(Command, frozen=True, tag="services.note"):
 class DismissService(Command, frozen=True, tag="service.dismiss"):
     """Accept a service as it is. Only departures after ``until_ms`` count from now on."""
 
-    min_version = CONDITIONS_VERSION
     need = "reserve"
 
     key: Key

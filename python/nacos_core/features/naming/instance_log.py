@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.domain.naming.model import Instance, write_instances
-from nacos_core.domain.releases import RECORDS_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.records import InstanceItems
 from nacos_core.features.change_store.state import ChangeStore
@@ -84,9 +83,6 @@ def read_edits(items: InstanceItems) -> list[InstanceEdit]:
 
 
 class _ByOperator(Command, frozen=True):
-    min_version = 3
-    best_version = RECORDS_VERSION
-
     user: str | None
     message: str
 
@@ -115,10 +111,7 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
         return self.changes
 
     def unwrap(self) -> Command:
-        return self.for_older_members() or self
-
-    def for_older_members(self) -> Command | None:
-        return self.changes[0] if len(self.changes) == 1 else None
+        return self.changes[0] if len(self.changes) == 1 else self
 
     def describe(self) -> tuple[str, str] | None:
         if len(self.changes) == 1:

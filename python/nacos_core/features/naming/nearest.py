@@ -8,12 +8,10 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import LISTED_VERSION, SITES_VERSION
 from nacos_core.features.change_store.records import InstanceItems
 from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.naming import wide_input
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, encode
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -53,9 +51,6 @@ class Minimums:
 class SetNearest(Command, frozen=True, tag="nearest.set"):
     """Set the minimum of a service or a namespace. 0 lists all sites, and None removes the minimum."""
 
-    min_version = SITES_VERSION
-    best_version = LISTED_VERSION
-
     key: Key
     minimum: int | None
     user: str | None = None
@@ -63,14 +58,11 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("service", *self.key),)
 
-    def needed_version(self) -> int:
-        return max(self.min_version, wide_input.find_version(self.key))
-
     def growth(self, state: "StateMachine") -> Growth:
         return Growth() if self.key in state[Minimums].current else super().growth(state)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        if state[VersionState].used >= LISTED_VERSION and state[Minimums].current.get(self.key) != self.minimum:
+        if rules_of(state).lists_minimums and state[Minimums].current.get(self.key) != self.minimum:
             store, (namespace, group, name) = state[ChangeStore], self.key
             store.describe("instance", self.user, f"nearest first: {self.describe()[1]}")
             store.note(instances=InstanceItems((namespace, group or "*", name or "*"), encode([])))

@@ -10,13 +10,6 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 
-def find_version(service: Key, json: bytes = b"") -> int:
-    """Return the version that a command needs for its service, and for its instance or metadata change."""
-    from nacos_core._core import Naming  # the wheel for any platform imports the commands too
-
-    return WIDE_INPUT_VERSION if Naming.is_wide(*service, json) else 0
-
-
 def takes_wide(versions: VersionState, founding_version: int) -> bool:
     """Return whether registrations may have such input. Ephemeral ones do not pass the checks of the log.
 

@@ -13,13 +13,11 @@ from msgspec.structs import replace
 from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
-from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
-from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, WithGray
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.config.versions import Version
@@ -29,7 +27,6 @@ from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollout, Rollouts
 from nacos_core.features.values.state import reference_of
 from nacos_core.replication.commands import Command, Refusal, md5
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -221,25 +218,6 @@ def check_renewal(state: "StateMachine", request: Request, renewed: list[Edit]) 
                 f"{id} was computed from another version of {key[2]} than that of "
                 f"{_find_last_change(state, request, edit)}, and a renewal does not merge: withdraw {id} and repeat "
                 "its operation"
-            )
-
-
-def check_early_renewal(state: "StateMachine", request: Request) -> None:
-    """Refuse another base for any new content until the upgrade is finished: no request notes a computed one before.
-
-    Only the proposer checks this, because members of 0.5.0 would not.
-    """
-    commands = state[Reviews].decode(request)
-    if state[VersionState].used >= BASES_VERSION or not all(isinstance(each, ConfigEdit) for each in commands):
-        return
-    stored = _by_key(request.edits)
-    for key, edit in _by_key(state[Reviews].project(request, commands)[1]).items():
-        may_be_computed = edit.action in ("publish", "gray.publish", "gray.promote") and not edit.is_empty
-        if may_be_computed and key in stored and _describe_base(edit) != _describe_base(stored[key]):
-            id = state[ChangeStore].find_id(request.name)
-            raise CommandRefused(
-                f"{_find_last_change(state, request, edit)} has changed {key[2]}, and a renewal could revert that. "
-                f"{id} dates from before the end of the upgrade, so withdraw it and repeat its operation"
             )
 
 

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.review.edits import Edit, list_sharers
@@ -12,7 +11,7 @@ from nacos_core.features.review.planned import Planned, list_used_keys
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout, StartRollout
 from nacos_core.features.rollouts.state import Rollouts
-from nacos_core.replication.versions import VersionState
+from nacos_core.old_data.rules import rules_of
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -20,14 +19,14 @@ if TYPE_CHECKING:
 
 def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None:
     """Raise ``CommandRefused`` unless a request, as it is about to be stored, fits between the other changes."""
-    if state[VersionState].used < PLANNED_VERSION or request.at_ms <= now_ms:
+    if not rules_of(state).builds_on_schedules or request.at_ms <= now_ms:
         return
     plan = state[Reviews].find_plan(request)
     for edit in request.edits:
         if edit.key in plan:
             _check_access(state, edit, plan[edit.key])
         _check_rollout(state, edit, request.at_ms, now_ms)
-    if state[VersionState].used >= BASES_VERSION:
+    if rules_of(state).knows_bases:
         _check_references(state, request, plan)
     _check_other_requests(state, request, plan)
     _check_followers(state, request)
@@ -134,7 +133,7 @@ def _check_earlier(state: "StateMachine", earlier: Request, request: Request, *,
 
 def _check_releases(state: "StateMachine", other: Request, request: Request) -> None:
     """Refuse a request that collides with another in a gray release. The plan has no releases, so it misses that."""
-    if state[VersionState].used < BASES_VERSION:
+    if not rules_of(state).knows_bases:
         return
     id = state[ChangeStore].find_id(other.name)
     first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
@@ -217,7 +216,7 @@ def _changes_access(state: "StateMachine", edit: Edit, earlier: Planned) -> bool
     if not edit.is_of_value or second is None:
         return False
     if first is None:  # the removal ends the sharing
-        return state[VersionState].used >= BASES_VERSION and "sharedWith" in second.fields
+        return rules_of(state).knows_bases and "sharedWith" in second.fields
     return first.fields != second.fields
 
 

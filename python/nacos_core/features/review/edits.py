@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import USED_VALUES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges
@@ -19,8 +18,8 @@ from nacos_core.features.config.versions import DATA_KEY, Version, build_version
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import DEFAULT_TYPE
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, walk
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.reviews import Action
 
 if TYPE_CHECKING:
@@ -49,7 +48,6 @@ _OF_CONTENT: Final = ("publish", "remove", "rollback", "value.fill")
 class ReviewCommand(Command, frozen=True):
     """A command of the review itself. The commands inside it wait for a review, have had one, or are exempt."""
 
-    min_version = 2
     has_authorized_parts = True
 
 
@@ -188,7 +186,7 @@ def _find_edits_of(state: "StateMachine", command: Command, planned: Mapping[Key
                 old = state[Values].get(change.reference)
                 present = read_value(old, old.current.revision) if old else None
                 yield find_value_edit(planned.get((change.namespace, "", change.name), present), change)
-    configs, records_values = state.hub.configs, state[VersionState].used >= USED_VALUES_VERSION
+    configs, records_values = state.hub.configs, rules_of(state).records_used_values
     for each in find_plain(state, command):
         edit = _find_edit(configs, each, planned)
         if records_values and edit.after is not None and (references := list_new_references(configs, each)):

@@ -13,7 +13,6 @@ from msgspec.structs import asdict, replace
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
-from nacos_core.domain.releases import FRESH_ATTRIBUTES_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, rebase_apply
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
@@ -23,8 +22,8 @@ from nacos_core.features.review.edits import Edit, UsedValue, find_edits, list_s
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.filling import has_references
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -134,7 +133,7 @@ def adapt(state: "StateMachine", command: Command, plan: dict[Key, Planned]) -> 
 def _adapt_publication(state: "StateMachine", command: PublishConfig, replaced: Version | None) -> PublishConfig:
     """Fit a publication to the planned version that it will replace."""
     if replaced is None:
-        return _clear_omitted(command) if state[VersionState].used >= FRESH_ATTRIBUTES_VERSION else command
+        return _clear_omitted(command) if rules_of(state).drops_carried_attributes else command
     present = state.hub.configs.get(*command.key)
     becomes_template = "values" in replaced.fields and (present is None or not present.values)
     if isinstance(command, PublishWithValues) or not becomes_template:

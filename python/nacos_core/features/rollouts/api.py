@@ -24,8 +24,8 @@ from nacos_core.features.rollouts.commands import (
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.state import Rollout, Rollouts, Tally
-from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
 from nacos_core.features.rollouts.tasks.starting import read_plan
+from nacos_core.old_data.stored_reasons import hide_names, list_parts
 from nacos_core.results.rollouts import (
     CheckStatus,
     Kind,

@@ -1,23 +1,15 @@
 """Commands of the log for rollouts. People start, pause, continue and abort them; the leader proposes the others."""
 
-from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias, cast
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import (
-    CHANGE_IDS_VERSION,
-    COHORTS_VERSION,
-    ERA_IDS_VERSION,
-    EVIDENCE_VERSION,
-    REASON_CODES_VERSION,
-    RECORDS_VERSION,
-)
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_store.reasons import Reason, StoredReason, to_stored
+from nacos_core.features.change_store.reasons import StoredReason, to_stored
 from nacos_core.features.change_store.records import ConfigItem
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import CONFIGURATION
@@ -42,6 +34,7 @@ from nacos_core.features.rollouts.survey import Share
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication import footprint
 from nacos_core.replication.commands import (
     Command,
@@ -71,9 +64,6 @@ def name_of(key: Key) -> str:
 
 class StartRollout(WithGray, frozen=True, tag="rollout.start"):
     """Start a rollout. Its release selects no client until the leader has recorded them. The outcome is its id."""
-
-    min_version: ClassVar[int] = 2
-    best_version = ERA_IDS_VERSION
 
     steps: list[int]
     pause_seconds: int
@@ -127,8 +117,6 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
 class StartCheckedRollout(StartRollout, frozen=True, tag="rollout.start.checked"):
     """Start a rollout with outside checks."""
 
-    min_version = EVIDENCE_VERSION
-
     checks: Checks
 
     def growth(self, state: "StateMachine") -> Growth:
@@ -148,8 +136,6 @@ class StartCheckedRollout(StartRollout, frozen=True, tag="rollout.start.checked"
 class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
     """Start the rollout of a set of changes (``staging``). The outcome is its id."""
 
-    min_version = RECORDS_VERSION
-    best_version = ERA_IDS_VERSION
     shown_tag = "rollout.start"
 
     changes: AnyApply
@@ -254,8 +240,6 @@ def _find_release_events(state: "StateMachine", rollout: Rollout) -> list[int]:
 class _OfRollout(Command, frozen=True):
     """A change of an active rollout. If somebody has interfered with it, it ends instead. The outcome is its id."""
 
-    min_version: ClassVar[int] = 2
-    best_version = REASON_CODES_VERSION
     is_follow_up = True
 
     key: Key
@@ -311,7 +295,7 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
-            shows_id = state[VersionState].used >= CHANGE_IDS_VERSION
+            shows_id = rules_of(state).names_changes
             name = state[ChangeStore].find_id(rollout.name) if shows_id else f"rollout {rollout.id}"
             raise CommandRefused(f"{name} is running: it is neither paused nor waiting for a person")
         return replace(rollout, phase="running", reason="", is_cleared=rollout.phase == "waiting")
@@ -333,22 +317,6 @@ class Decision(_OfRollout, frozen=True):
     revision: int
     selected: Tally
     others: Tally
-
-    def needed_version(self) -> int:
-        return REASON_CODES_VERSION if self.has_codes else self.min_version
-
-    def for_older_members(self) -> Command | None:
-        return self.without_codes() if self.has_codes else None
-
-    @property
-    def has_codes(self) -> bool:
-        """Whether its reason has codes. Each kind of decision has the field ``reason``, but at another place."""
-        return isinstance(cast("AnyDecision", self).reason, Reason)
-
-    def without_codes(self) -> "AnyDecision":
-        """Return the decision with only the English text of its reason."""
-        decision = cast("AnyDecision", self)
-        return replace(decision, reason=str(decision.reason))
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.revision != rollout.revision:
@@ -386,10 +354,6 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
     """Why the step is repeated."""
     exceptions: tuple[int, ...] = ()
     cohorts: tuple[Cohort, ...] = ()
-
-    def needed_version(self) -> int:
-        needed = super().needed_version()
-        return max(needed, COHORTS_VERSION) if self.exceptions or self.cohorts else needed
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         stored = find_release(state.hub.configs, rollout.key, RELEASE)
@@ -459,7 +423,6 @@ AnyDecision: TypeAlias = NoteRollout | BeginRound | EndRollout
 class DecideWithEvidence(Command, frozen=True, tag="rollout.evidence"):
     """Apply a decision, and store the evidence that it rests on."""
 
-    min_version: ClassVar[int] = EVIDENCE_VERSION
     is_follow_up = True
 
     decision: AnyDecision
@@ -469,14 +432,6 @@ class DecideWithEvidence(Command, frozen=True, tag="rollout.evidence"):
 
     def parts(self, state: "StateMachine") -> Parts:
         return (self.decision,)
-
-    def needed_version(self) -> int:
-        return self.min_version if self.evidence == self.evidence.without_codes() else REASON_CODES_VERSION
-
-    def for_older_members(self) -> Command | None:
-        """Drop the codes first, and the whole evidence only if that is not enough."""
-        older = replace(self, decision=self.decision.without_codes(), evidence=self.evidence.without_codes())
-        return self.decision if older == self else older
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         rollouts, decision = state[Rollouts], self.decision
@@ -529,7 +484,7 @@ def _end(
 def _find_tried_values(state: "StateMachine", ended: Rollout) -> tuple[ValueChange, ...]:
     """Return the values that no history will have, unless their texts are too long to keep."""
     staged = state[Rollouts].staged.get(ended.id)
-    if staged is None or ended.phase == "finished" or state[VersionState].used < COHORTS_VERSION:
+    if staged is None or ended.phase == "finished" or not rules_of(state).has_cohorts:
         return ()
     values = tuple(replace(each, text="") if each.is_secret and each.text else each for each in staged.apply.values)
     return values if sum(len(each.text or "") for each in values) <= VALUE_BYTES_MAX else ()
@@ -537,7 +492,7 @@ def _find_tried_values(state: "StateMachine", ended: Rollout) -> tuple[ValueChan
 
 def _has_evidence(state: "StateMachine") -> bool:
     """Return whether all members announce the same: those of 0.2.0 know no evidence."""
-    return state[VersionState].used >= EVIDENCE_VERSION
+    return rules_of(state).stores_evidence
 
 
 def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Rollout, predicate: str) -> None:

@@ -64,7 +64,7 @@ class Evidence(msgspec.Struct, frozen=True, array_like=True):
         )
 
     def without_codes(self) -> "Evidence":
-        """Return the evidence as it is stored before ``REASON_CODES_VERSION``."""
+        """Return the evidence as it is stored before ``Rules.stores_reason_codes``."""
         verdicts = tuple(msgspec.structs.replace(each, reason=str(each.reason)) for each in self.verdicts)
         return msgspec.structs.replace(self, verdicts=verdicts)
 

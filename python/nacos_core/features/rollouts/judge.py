@@ -17,8 +17,8 @@ from nacos_core.features.rollouts.reasons import join_reasons, say, with_cause, 
 from nacos_core.features.rollouts.selection import are_all_single, choose
 from nacos_core.features.rollouts.staging import Staged
 from nacos_core.features.rollouts.state import Baseline, Rollout, Tally
-from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Address, Share, Survey
+from nacos_core.old_data.stored_reasons import read_reason
 
 SETTLE_SECONDS: Final = 10
 """How long a finding must last before it has consequences, or the pause if that is shorter."""

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import ERA_IDS_VERSION
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_store.reasons import Reason, StoredReason, to_stored
 from nacos_core.features.change_store.state import ChangeStore
@@ -17,9 +16,10 @@ from nacos_core.features.rollouts.cohorts import Cohort
 from nacos_core.features.rollouts.evidence import Evidence, summarize
 from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim
 from nacos_core.features.rollouts.staging import Staged
-from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Address, Share
 from nacos_core.features.values.changes import ValueChange
+from nacos_core.old_data.rules import rules_of
+from nacos_core.old_data.stored_reasons import read_reason
 from nacos_core.replication.commands import encode, md5
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
@@ -192,7 +192,7 @@ class Rollouts:
 
     def find_next_id(self, state: "StateMachine") -> int:
         """Return the id of a new rollout."""
-        if state[VersionState].used < ERA_IDS_VERSION:
+        if not rules_of(state).ids_jump_with_eras:
             return self.last_id + 1
         return max(self.last_id, state[ChangeStore].last_number("rollout")) + 1
 

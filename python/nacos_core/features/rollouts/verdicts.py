@@ -13,8 +13,8 @@ from nacos_core.features.rollouts.evidence import Verdict
 from nacos_core.features.rollouts.findings import is_clearly_worse, name_some
 from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim, with_cause, with_examples
 from nacos_core.features.rollouts.state import Rollout
-from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Survey
+from nacos_core.old_data.stored_reasons import read_reason
 from nacos_core.results.rollouts import Kind, State
 
 PROBED_COUNT_MAX: Final = 64

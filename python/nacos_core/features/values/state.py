@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.domain.releases import FORMER_SECRETS_VERSION, LASTING_VERSION
+from nacos_core.old_data.rules import rules_at
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
@@ -16,7 +16,7 @@ VERSIONS_COUNT_MAX: Final = 100
 """Versions of one value, the current one included. Masking searches for each text of a secret."""
 VERSIONS_KEPT_COUNT: Final = 10
 REMOVED_KEPT_COUNT: Final = 1000
-"""Versions of one value, and removed values, that outlast the retention time. Before ``LASTING_VERSION``, no others
+"""Versions of one value, and removed values, that outlast the retention time. Before ``Rules.history_lasts``, no others
 are kept."""
 TRIED_KEPT_COUNT: Final = 100
 """Texts of secrets that rollouts have given to some clients."""
@@ -111,7 +111,7 @@ class Values:
 
     @property
     def _is_lasting(self) -> bool:
-        return self._versions is not None and self._versions.used >= LASTING_VERSION
+        return self._versions is not None and rules_at(self._versions.used).history_lasts
 
     @property
     def versions_count_max(self) -> int:
@@ -183,7 +183,7 @@ class Values:
         return other
 
     def _keep_former(self, secret: Value) -> None:
-        if self._versions is not None and self._versions.used >= FORMER_SECRETS_VERSION:
+        if self._versions is not None and rules_at(self._versions.used).keeps_former_secrets:
             earlier = self._former.get(secret.reference)
             versions = secret.versions + (earlier.versions if earlier else ())
             self._former[secret.reference] = msgspec.structs.replace(secret, versions=versions[:VERSIONS_COUNT_MAX])

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from features.accounts.wire.test_every_right import GUARDED, VALUES
-from nacos_core.features.accounts.commands import PermitRole
 from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
@@ -174,7 +173,3 @@ def test_only_revealing_a_secret_is_audited(node: NodeThread, accounts: Accounts
         if each["action"] == "config.reveal"
     ]
     assert entries == [("reader", "dev:g:config/a", "event 3")]
-
-
-def test_right_to_view_needs_upgraded_members() -> None:
-    assert [PermitRole("role", "*", action).needed_version() for action in ("r", "v")] == [0, 2]

@@ -9,6 +9,7 @@ import pytest
 from nacos_core.features.change_store import state as change_store
 from nacos_core.features.changes.api import changes as endpoints
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.old_data.rules import rules_at
 from nacos_core.server.writes import Writes
 from support.changes import (
     ADDRESS,
@@ -182,6 +183,7 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
 
 
 def test_events_are_single_changes_once_their_record_is_gone(admin, server, monkeypatch):
+    monkeypatch.setattr(change_store, "rules_at", lambda used: rules_at(4))  # with its fixed limits
     monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 1)
     old = done(apply_contents(admin, THREE, changeMessage="old"))["changeId"]
     done(apply_contents(admin, {"p": "1"}, changeMessage="new"))

@@ -11,6 +11,7 @@ from nacos_core.features.change_store import state as change_store
 from nacos_core.features.config import change_sets
 from nacos_core.features.naming import instance_log
 from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.old_data.rules import rules_at
 from support.changes import (
     ADDRESS,
     INSTANCE,
@@ -239,6 +240,7 @@ def test_removal_of_an_ephemeral_instance_is_only_listed(admin):
 
 
 def test_records_of_instances_are_limited(admin, monkeypatch):
+    monkeypatch.setattr(change_store, "rules_at", lambda used: rules_at(4))  # with its fixed limits
     monkeypatch.setattr(change_store, "RECORDS_COUNT_MAX", 2)
     monkeypatch.setattr(instance_log, "EDITS_COUNT_MAX", 1)
     for port in (80, 81):

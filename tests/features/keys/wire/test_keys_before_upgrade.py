@@ -4,8 +4,7 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from nacos_core import ConfigRefused, ServerRefused
-from nacos_core.replication.versions import VERSION
+from nacos_core import ConfigRefused
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 
@@ -21,13 +20,6 @@ def client():
 def without_routes(monkeypatch):
     """Let the client edit contents by itself, as at a server before 0.6.0."""
     monkeypatch.setattr("nacos_core.client.administration.keys._PATH", "/nacos/v3/admin/cs/absent")
-
-
-@pytest.fixture
-def unfinished(monkeypatch):
-    """Let requests forget that they were computed, as before `finish-upgrade`."""
-    for module in ("bases", "commands.authoring"):
-        monkeypatch.setattr(f"nacos_core.features.review.{module}.BASES_VERSION", VERSION + 1)
 
 
 def after(hours):
@@ -55,13 +47,3 @@ def test_older_server_gets_no_second_key_for_a_request(client):
         client.keys.set("a.yaml", "y", 2, at=after(1), request=first)
     client.config.set("b.yaml", "x: 1\n")
     assert client.keys.set("b.yaml", "x", 2, at=after(1), request=first).id == first.id
-
-
-@pytest.mark.usefixtures("unfinished")
-def test_renewal_before_the_finish_reverts_no_key(client):
-    later = client.keys.set("a.yaml", "x", 2, at=after(1))
-    client.config.set("a.yaml", "x: 1\ny: 1\n", description="only an attribute")
-    assert not client.changes.renew(later).is_stale
-    other = client.keys.set("a.yaml", "y", 2)
-    with pytest.raises(ServerRefused, match=rf"{other.id} has changed a\.yaml.*withdraw it"):
-        client.changes.renew(later)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.features.locks.tasks import LOCK_GRACE_MS, REMINDER_SECONDS
-from nacos_core.features.replicas.tasks.versions import Versions
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess, wait_until
@@ -151,14 +150,6 @@ def test_redirected_client_can_keep_its_lock(server: nacos_core.testing.ServerNo
         assert a.ask("RENEW").get("fencingToken") == token
 
 
-def test_cluster_with_an_old_member_serves_only_plain_locks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Versions, "by_address", lambda self: {"old:8848": 1})
-    with stopped.server() as server, Owner(server, None, "NACOS_LOCK") as a:
-        assert a.ask("ACQUIRE", waitTime=LONG_MS)["fencingToken"]
-        assert (a.wait(), a.ask("CANCEL_WAIT")["result"], a.ask("RELEASE")["result"]) == (-1, True, True)
-        token = a.ask("ACQUIRE")["fencingToken"]
-        assert [a.ask("RELEASE", fencingToken=each)["result"] for each in (token + 1, token)] == [False, True]
-        assert "upgrade and start old:8848" in a.ask("ACQUIRE", lockType="REENTRANT", owner="a")["message"]
 
 
 def test_lock_and_queue_survive_a_change_of_leader() -> None:

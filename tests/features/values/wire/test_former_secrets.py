@@ -1,6 +1,6 @@
 """A removed secret outlasts the plain values that take its name."""
 
-from nacos_core.domain.releases import FORMER_SECRETS_VERSION
+from nacos_core.domain.releases import OLDEST_VERSION
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.versions import VersionState
@@ -24,7 +24,7 @@ def test_secret_stays_masked_and_comes_back():
 
 def test_all_former_secrets_survive_a_snapshot_until_they_expire():
     versions = VersionState()
-    versions.used = FORMER_SECRETS_VERSION
+    versions.used = OLDEST_VERSION
     values, restored = Values(versions), Values(versions)
     for number, text in enumerate((FIRST, "plain", SECOND, "plain")):
         for revision, each in enumerate((text, None), 2 * number + 1):

@@ -10,7 +10,7 @@ from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.state import Rollout
-from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
+from nacos_core.old_data.stored_reasons import hide_names, list_parts
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call

@@ -13,7 +13,6 @@ from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLoc
 from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
-from nacos_core.replication.versions import MembersTooOld
 from nacos_core.server.authorization import check_not_read_only, is_administrator
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
@@ -67,9 +66,10 @@ class _Operation:
         """Acquire the lock or wait for it. Clients before 3.3 get one that outlives their connection."""
         lock, request = self._lock, self._call.request
         held_ms, wait_ms = rules.lease_ms(lock.expired_time), rules.wait_ms(lock.wait_time)
-        plain = rules.acquisition(self._key, MUTEX, held_ms, owner_name(request.user or "", request.client_ip))
-        command: AcquireLock | ClaimLock = plain
-        if not self._is_of_old_client:
+        command: AcquireLock | ClaimLock
+        if self._is_of_old_client:
+            command = rules.acquisition(self._key, MUTEX, held_ms, owner_name(request.user or "", request.client_ip))
+        else:
             command = ClaimLock(
                 self._name,
                 claimant=self._claimant(),
@@ -84,9 +84,6 @@ class _Operation:
         remember = self._acquisitions.begin(*self._acquired)
 
         def finish(result: "Result") -> None:
-            if isinstance(result, MembersTooOld):  # no queue then, but the client asks again by itself
-                self._propose(plain, finish)
-                return
             if isinstance(result, NacosCoreError):
                 remember(NOT_KNOWN if isinstance(result, OutcomeUnknown) else None)
             else:
@@ -138,9 +135,8 @@ class _Operation:
             renew(self._lock.fencing_token)
 
     def cancel_wait(self) -> None:
-        """Leave the queue. A cluster with old members has none."""
-        command = CancelWait(self._name, self._claimant())
-        self._propose(command, lambda result: self._answer(isinstance(result, MembersTooOld) or result))
+        """Leave the queue."""
+        self._propose(CancelWait(self._name, self._claimant()), self._answer)
 
     def _find_token(self, found: Callable[[int | None], None]) -> None:
         """Find the acquisition of a ``NACOS_LOCK`` that is meant: the named one, or the last one of the connection."""

@@ -125,7 +125,7 @@ def get_guide(call: Call) -> str:
 
 def _state(context: Context) -> dict[str, str | None]:
     settings = context.settings
-    is_upgraded = context.state[VersionState].allows(VERSION, context.cluster.founding_version)
+    is_upgraded = max(context.state[VersionState].used, context.cluster.founding_version) == VERSION
     return {
         **({} if is_upgraded else {"unfinished_upgrade": explain_unfinished(VERSION)}),
         "version": context.version,

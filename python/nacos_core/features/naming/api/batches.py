@@ -1,6 +1,6 @@
 """Endpoints that change several instances (protocol/http.md sections 2 and 6.2)."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -26,17 +26,11 @@ from nacos_core.features.naming.api.parameters import (
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, ChangeInstances
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from nacos_core.replication.commands import Command
 
 BATCH_PAIRS_COUNT_MAX: Final = 100_000
 """Instances of a batch times the keys of its metadata. Every member applies a batch in one step."""
@@ -151,12 +145,9 @@ async def change_selected(call: Call, asked: Selected) -> str:
             await trio.lowlevel.checkpoint()
     await call.context.background.for_each(asked.instances, add)
     context, by = call.context, read_operator(call)
-    joined: Sequence[Command] = commands
-    names = [[each] for each in addresses]
-    if context.state[VersionState].allows(ChangeInstances.min_version, context.cluster.founding_version):
-        starts = range(0, len(commands), EDITS_COUNT_MAX)
-        joined = [ChangeInstances(*by, commands[start : start + EDITS_COUNT_MAX]) for start in starts]
-        names = [addresses[start : start + EDITS_COUNT_MAX] for start in starts]
+    starts = range(0, len(commands), EDITS_COUNT_MAX)
+    joined = [ChangeInstances(*by, commands[start : start + EDITS_COUNT_MAX]) for start in starts]
+    names = [addresses[start : start + EDITS_COUNT_MAX] for start in starts]
     results = await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT, is_error)
     for result in results:
         if isinstance(result, NacosCoreError):

@@ -17,7 +17,6 @@ from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
 from nacos_core.features.review.api.viewers import build_viewer
-from nacos_core.features.review.bases import check_early_renewal
 from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.review.edits import find_running
@@ -156,7 +155,6 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         await check_references(context, call.request, commands)
         await context.writes.check(commands)
         await _check_rollbacks(call, request, commands)
-        check_early_renewal(context.state, timed)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
     command = ReviseRequest(

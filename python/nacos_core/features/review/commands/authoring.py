@@ -3,9 +3,8 @@
 from typing import TYPE_CHECKING, Final
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import replace
 
-from nacos_core.domain.releases import BASES_VERSION, RESOURCES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resources
@@ -27,8 +26,8 @@ from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.merging import check_conditions, merge
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.review.state import PENDING, Keyed, Request, Reviews
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, Refusal, encode, sum_growth
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -40,8 +39,6 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     There they replace the changes of the same configurations. An empty message and a time of None keep the old values.
     """
 
-    best_version = BASES_VERSION
-
     id: int
     user: str
     message: str
@@ -49,9 +46,9 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     is_draft: bool
     changes: list[bytes]
     bases: tuple[Base, ...] = ()
-    """Members of 0.5.0 ignore this field. So before ``BASES_VERSION``, only the proposer checks the bases."""
+    """Members of 0.5.0 ignore this field. So before ``Rules.knows_bases``, only the proposer checks the bases."""
     keyed: tuple[Keyed, ...] = ()
-    """The edits of keys from which contents were computed. Before ``BASES_VERSION``, the members forget them."""
+    """The edits of keys from which contents were computed. Before ``Rules.knows_bases``, the members forget them."""
 
     def parts(self, state: "StateMachine") -> Parts:
         return REQUESTS, *map(state.decode_command, self.changes)
@@ -68,7 +65,7 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
         for each in new:
             if (refusal := check_conditions(state, each)) is not None:
                 return refusal
-        bases = self.bases if state[VersionState].used >= BASES_VERSION else ()
+        bases = self.bases if rules_of(state).knows_bases else ()
         if refusal := check_bases(state, _with_time(old, self), new, bases):
             return refusal
         commands, edits = merge(state, _with_time(old, self), new)
@@ -91,14 +88,9 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
 class SaveResourceRequest(SaveRequest, frozen=True, tag="review.save.ai"):
     """Store one ``ChangeResource`` as a request that shows the resource. It replaces a change of the same resource."""
 
-    min_version = RESOURCES_VERSION
-
     @property
     def _change(self) -> ChangeResource:
         return msgspec.msgpack.decode(self.changes[0], type=ChangeResource)
-
-    def for_older_members(self) -> Command | None:
-        return None if self._change.transaction is None else SaveRequest(*astuple(self))  # it shows the configurations
 
     def growth(self, state: "StateMachine") -> Growth:
         change = self._change
@@ -147,7 +139,7 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         if self.renews:
             if not all(isinstance(each, ConfigEdit) for each in commands):
                 name = state[Reviews].show_id(old.id)
-                id = name if state[VersionState].used >= BASES_VERSION else old.id
+                id = name if rules_of(state).knows_bases else old.id
                 text = f"repeat its operation with the option --request {id}, or the parameter reviewId"
                 raise CommandRefused(f"{name} was computed from the old state: {text}")
             commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
@@ -162,8 +154,6 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
 
 class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
     """Store a request as approved for its time, unless a protection needs a second person. The outcome is its id."""
-
-    min_version = 4
 
     change: SaveRequest | SaveResourceRequest | ReviseRequest
     """It stores a draft with a time."""

@@ -6,7 +6,6 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
-from nacos_core.domain.releases import PLANNED_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.review.bases import check_due
 from nacos_core.features.review.commands.shared import (
@@ -22,8 +21,8 @@ from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import ReviewCommand
 from nacos_core.features.review.planned import rebase
 from nacos_core.features.review.state import PENDING, Request, Reviews
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Incomplete, NotApplied, Parts, RawOutcome, Refusal
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.reviews import Stage
 
 if TYPE_CHECKING:
@@ -148,16 +147,11 @@ class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
 class RunCheckedRequest(RunDueRequest, frozen=True, tag="review.due.checked"):
     """Apply a scheduled request, of which the leader has also checked the author."""
 
-    min_version = 4
-
     obstacle: str = ""
     """The right that the author lacks."""
     exempt_namespaces: list[str] = msgspec.field(default_factory=list)
     """See ``ScheduleRequest``."""
     reviewer: str = ""
-
-    def for_older_members(self) -> Command | None:
-        return RunDueRequest(self.id, self.reviewer if self.obstacle else self.lost_reviewer)
 
     def _find_obstacle(self, state: "StateMachine", request: Request) -> str:
         if self.obstacle or not request.is_unreviewed:
@@ -169,7 +163,6 @@ class RunCheckedRequest(RunDueRequest, frozen=True, tag="review.due.checked"):
 class ForgetRequests(Command, frozen=True, tag="requests.forget"):
     """Delete closed requests, because their memory is needed."""
 
-    min_version = 3
     need = "nothing"
 
     ids: list[int]
@@ -192,7 +185,7 @@ def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int)
     except CommandRefused as error:
         return Refusal("refused", str(error))
     commands = state[Reviews].decode(request)
-    if request.at_ms and state[VersionState].used >= PLANNED_VERSION:
+    if request.at_ms and rules_of(state).builds_on_schedules:
         commands = [rebase(state, each) for each in commands]
     if refusal := find_refusal(state, commands):
         return refusal

@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.review import planned
@@ -25,8 +24,6 @@ class RebaseRequest(ReviewCommand, frozen=True, tag="review.rebase"):
     The proposer has found that the same keys go from the same old values to the same new ones. So the revision of the
     request stays, and with it an approval.
     """
-
-    min_version = BASES_VERSION
 
     id: int
     revision: int

@@ -2,9 +2,6 @@
 
 from typing import TYPE_CHECKING, Any, Final
 
-from msgspec.structs import replace
-
-from nacos_core.domain.releases import RECORDS_VERSION, RESOURCES_VERSION
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.change_store.state import ChangeStore
@@ -53,12 +50,7 @@ class Protect(ReviewCommand, frozen=True, tag="namespace.protect"):
 class ProtectWithAi(Protect, frozen=True, tag="namespace.protect.ai"):
     """Protect a namespace, and set whether that covers all resources of its AI registry."""
 
-    min_version = RESOURCES_VERSION
-
     covers_ai: bool = True
-
-    def for_older_members(self) -> Command | None:
-        return None if self.covers_ai else Protect(self.namespace, self.roles, self.groups)  # it cannot be on yet
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         super().apply(state, index, now_ms)
@@ -86,9 +78,6 @@ class Unprotect(ReviewCommand, frozen=True, tag="namespace.unprotect"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Reviews].unprotect(self.namespace)
 
-    def was_refused(self, outcome: RawOutcome) -> bool:
-        return outcome is False or super().was_refused(outcome)
-
     def describe(self) -> tuple[str, str]:
         return f"namespace {self.namespace}", ""
 
@@ -96,7 +85,6 @@ class Unprotect(ReviewCommand, frozen=True, tag="namespace.unprotect"):
 class UnprotectAndAnnounce(ReviewCommand, frozen=True, tag="namespace.unprotect.announced"):
     """End the protection of a namespace, and report that to webhooks."""
 
-    min_version = 3
     need = "nothing"
 
     change: Unprotect
@@ -108,18 +96,12 @@ class UnprotectAndAnnounce(ReviewCommand, frozen=True, tag="namespace.unprotect.
     def unwrap(self) -> Command:
         return self.change
 
-    def for_older_members(self) -> Command | None:
-        return self.change
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         if outcome := self.change.apply(state, index, now_ms):
             namespace = self.change.namespace
             text = f"{self.user or 'Somebody'} ended the protection of namespace {namespace}: changes need no review."
             state[Webhooks].announce(Event("review.unprotected", now_ms, namespace, text, {"user": self.user}))
         return outcome
-
-    def was_refused(self, outcome: RawOutcome) -> bool:
-        return self.change.was_refused(outcome)
 
 
 class Permit(ReviewCommand, frozen=True, tag="review.permit"):
@@ -138,10 +120,6 @@ class Permit(ReviewCommand, frozen=True, tag="review.permit"):
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
 
-    def for_older_members(self) -> Command | None:
-        older = self.unwrap().for_older_members()
-        return None if older is None else replace(self, change=older)
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         command = self._decode(state)
         creator = find_person(state, self.user) if isinstance(command, AddToken) else ""
@@ -157,8 +135,6 @@ class Permit(ReviewCommand, frozen=True, tag="review.permit"):
 
 class Override(Permit, frozen=True, tag="review.override"):
     """Apply a command without the review that it needs, for a user who may override the protection."""
-
-    best_version = RECORDS_VERSION
 
     reason: str
 

@@ -7,7 +7,6 @@ import msgspec
 import trio
 
 from nacos_core.consensus.membership.topics import KEY_TYPE, JsonAnswer, JsonQuestion, Topic
-from nacos_core.domain.releases import COHORTS_VERSION, EVIDENCE_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
@@ -21,7 +20,6 @@ from nacos_core.features.rollouts.tasks.probes import Prober
 from nacos_core.features.rollouts.tasks.reports import Reporter
 from nacos_core.features.rollouts.verdicts import Readings, Sample, choose_sample
 from nacos_core.replication.commands import Command
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Host
 
@@ -117,8 +115,6 @@ class RolloutDriver:
         decision = await context.background.run_in_thread(
             watch.judge.decide, stamped, survey, now_ms, evidence, read_ms
         )
-        if not context.state[VersionState].allows(EVIDENCE_VERSION, context.cluster.founding_version):
-            return decision
         if decision is None and evidence.without_codes() == stored.without_codes():
             return None
         good_targets = readings.good_targets if readings and isinstance(decision, BeginRound) else ()
@@ -153,13 +149,12 @@ class RolloutDriver:
         members = {each.node_id: each.address for each in cluster.members()}
         down = {each for each in members if cluster.state_of(each) != "UP"}
         vacated, keys = frozenset(filter(cluster.is_vacated, down)), self._rollouts.find_keys(rollout)
-        has_cohorts = self._context.state[VersionState].allows(COHORTS_VERSION, cluster.founding_version)
 
         def build() -> Survey:
             found = answers.by_id  # decoded here, in the thread
             reports = {each: found[each] for each in sorted(found) if found[each].round == rollout.round}
             survey = msgspec.structs.replace(combine(reports, members, down, instances.counts), vacated=vacated)
-            return survey.with_cohorts(keys, reports, instances.ports) if has_cohorts else survey
+            return survey.with_cohorts(keys, reports, instances.ports)
 
         return await self._context.background.run_in_thread(build)
 

@@ -6,13 +6,11 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import JsonAnswer, JsonQuestion, Topic
-from nacos_core.domain.releases import COHORTS_VERSION
 from nacos_core.features.rollouts.cohorts import Cohort, drop_covered, name_all
 from nacos_core.features.rollouts.selection import choose
 from nacos_core.features.rollouts.survey import Report, Share, combine
 from nacos_core.features.rollouts.tasks.instances import scan_instances
 from nacos_core.features.rollouts.tasks.reports import Reporter
-from nacos_core.replication.versions import FINISH_COMMAND, VersionState
 from nacos_core.server.authorization import may_view
 from nacos_core.server.context import Context, Request
 
@@ -28,8 +26,6 @@ async def foresee(context: Context, request: Request, keys: list[Key], removed: 
     """Return the warnings for a rollout of ``keys`` with this first step, as far as the user may view them."""
     if percent == 100:
         return []
-    if not context.state[VersionState].allows(COHORTS_VERSION, context.cluster.founding_version):
-        return [f"until `{FINISH_COMMAND}`, the steps count all clients together, so a service may have no canary"]
     reports = (await context.cluster_query.ask_all(TOPIC, [*keys, *removed])).by_address
     instances = await scan_instances(context)
 

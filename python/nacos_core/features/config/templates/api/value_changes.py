@@ -4,13 +4,11 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
-from nacos_core.domain.releases import FORMER_SECRETS_VERSION
 from nacos_core.domain.values.rules import check_name
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.masking.hiding import MASK
-from nacos_core.replication.versions import VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, Action, check, may
 from nacos_core.server.call import Call
 
@@ -67,7 +65,6 @@ def build_change(call: Call, wanted: WantedValue, right: Action = "w") -> ValueC
     is_mask = (change.text or "").strip().partition(" (")[0] == MASK  # a note in brackets may follow a mask
     if is_mask and (old is not None or change.is_secret):
         raise ConfigRefused(f"the text for {change.reference} is the mask of a hidden secret: send the real text")
-    _check_former_secret(call, change)
     return change
 
 
@@ -101,18 +98,6 @@ def _choose_base(wanted: WantedValue, old: Value | None) -> int:
     if wanted.revision is not None:
         return wanted.revision
     return 0 if old is None else old.current.revision
-
-
-def _check_former_secret(call: Call, change: ValueChange) -> None:
-    """Refuse a plain value in the place of a removed secret while members of 0.5.0 would erase that secret."""
-    state, founding_version = call.context.state, call.context.cluster.founding_version
-    old = state[Values].remembered(change.reference)
-    replaces_secret = old is not None and old.is_secret and not change.is_secret
-    if replaces_secret and not state[VersionState].allows(FORMER_SECRETS_VERSION, founding_version):
-        raise ConfigRefused(
-            f"{change.reference} was a secret: set it as a secret, or choose another name. A plain value would end "
-            f"the masking of its texts, because {explain_unfinished(FORMER_SECRETS_VERSION)}"
-        )
 
 
 def check_change(call: Call, change: ValueChange) -> None:

@@ -1,4 +1,4 @@
-"""The records as 0.3.0 stores and limits them. A cluster keeps this form until its upgrade is finished.
+"""The records as 0.3.0 stores and limits them. Old snapshots and old entries of the log have this form.
 
 That version records only applies, bulk writes and changes of instances, each kind by itself.
 """

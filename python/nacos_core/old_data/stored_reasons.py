@@ -1,7 +1,7 @@
 """Reads the stored reasons of rollouts.
 
-A reason from before ``REASON_CODES_VERSION`` is only an English text, so its codes are found by matching. Nothing else
-matches English.
+A reason from before ``Rules.stores_reason_codes`` is only an English text, so its codes are found by matching.
+Nothing else matches English.
 """
 
 import re
