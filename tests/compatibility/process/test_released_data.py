@@ -7,21 +7,26 @@ import hashlib
 import json
 import os
 import shutil
+from contextlib import AbstractAsyncContextManager
 from pathlib import Path
+from typing import Any
 
 import pytest
 import trio
 
 import nacos_core
+from nacos_core.domain.releases import OLDEST_VERSION
 from nacos_core.features.backup.restoration import restore
 from nacos_core.features.clocks.tasks import Timekeeper
-from nacos_core.node import run_node
+from nacos_core.node import Node, run_node
 from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
+from nacos_core.replication.versions import VERSION, VersionState
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
 from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6, content_0_7
 from support.accounts import ADMINISTRATOR_PASSWORD
+from support.cluster_process import free_ports
 
 FOLDER = Path(content.__file__).parent
 READERS = {
@@ -94,7 +99,31 @@ async def test_folders_and_backups_of_a_release_open_whole(
         content.unpack(folder / name, tmp_path)
     settings = Settings(port=0, data=data, auth=release != "0.7.0/new", data_key_file=key_file)
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
+        assert node.state_machine[VersionState].used == OLDEST_VERSION
         found = await trio.to_thread.run_sync(READERS[release], node.http_port)
+    assert content.differences(recorded, found) == []
+
+
+@pytest.mark.sweep(1)
+@pytest.mark.parametrize("release", READERS)
+async def test_folder_of_a_release_is_upgraded_and_reaches_a_new_member(
+    release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The way for releases that cannot share a cluster with this one: stop, and start with this version."""
+    monkeypatch.setattr(Timekeeper, "_find_correction", lambda *_: 0)
+    recorded = json.loads((FOLDER / release / "found.json").read_text())
+    then_ms, (old_port, new_port) = recorded.pop("now_ms"), free_ports(2)
+    data = content.unpack(FOLDER / release / "plain.tar.xz", tmp_path)
+
+    def run(port: int, **options: Any) -> AbstractAsyncContextManager[Node]:
+        settings = Settings(port=port, advertise=f"127.0.0.1:{port}", auth=release != "0.7.0/new", **options)
+        return run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms))
+
+    async with run(old_port, data=data) as node:
+        await node.finish_upgrade()
+    async with run(old_port, data=data), run(new_port, data=tmp_path / "new", join=f"127.0.0.1:{old_port}") as node:
+        assert node.state_machine[VersionState].used == VERSION
+        found = await trio.to_thread.run_sync(READERS[release], new_port)
     assert content.differences(recorded, found) == []
 
 

@@ -150,8 +150,6 @@ def test_redirected_client_can_keep_its_lock(server: nacos_core.testing.ServerNo
         assert a.ask("RENEW").get("fencingToken") == token
 
 
-
-
 def test_lock_and_queue_survive_a_change_of_leader() -> None:
     with stopped.cluster(3) as cluster:
         one, other = (cluster[number] for number in range(3) if number != cluster.leader())
