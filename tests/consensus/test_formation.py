@@ -132,14 +132,10 @@ class Others:
         self.asked: list[tuple[str, float]] = []
         """Nodes that received a join request, and when."""
         self.refusing: set[str] = set()
-        self.version_min = 0
         self.callbacks = Callbacks()
 
     async def run(self, listener: object) -> None:
         await trio.sleep_forever()
-
-    def require_version(self, version_min: int) -> None:
-        self.version_min = version_min
 
     def set_members(self, addresses: object) -> None:
         pass

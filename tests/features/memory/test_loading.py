@@ -82,8 +82,7 @@ async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path
 async def test_too_large_folder_names_its_need_and_stays_whole(
     tmp_path: Path, has_snapshot: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Each of these two would take a snapshot amid the publications.
-    monkeypatch.setattr("nacos_core.features.memory.tasks.transition.HISTORY_BYTES_MAX", 1024 * MIB)
+    # A checkpoint would take a snapshot amid the publications.
     monkeypatch.setattr("nacos_core.features.replicas.tasks.checkpoints.REPLAY_SECONDS", 3600)
     async with open_node(port=None, data=tmp_path) as node:
         await publish_all(node)
@@ -100,7 +99,6 @@ async def test_too_large_folder_names_its_need_and_stays_whole(
 
 @pytest.mark.thorough
 async def test_no_entry_is_applied_if_the_snapshot_has_taken_the_room(tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr("nacos_core.features.memory.tasks.transition.HISTORY_BYTES_MAX", 1024 * MIB)
     monkeypatch.setattr("nacos_core.features.replicas.tasks.checkpoints.REPLAY_SECONDS", 3600)
     async with open_node(port=None, data=tmp_path) as node:
         await publish_all(node)

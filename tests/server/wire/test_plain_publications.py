@@ -13,7 +13,6 @@ import trio
 from nacos_core import Settings
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.features.memory import feature as memory
-from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.node import run_node
 from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
@@ -275,7 +274,7 @@ async def test_batches_stay_within_the_memory(log, monkeypatch):
     assert log.batched
 
 
-async def test_members_of_the_first_release_get_no_batches(log):
+async def test_node_under_older_rules_takes_no_batch(log):
     async with open_connected() as (node, connection):
         await publish(connection, dataId="first")
         log.take()

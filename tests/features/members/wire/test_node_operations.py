@@ -54,7 +54,7 @@ def count_logged_snapshots(node: NodeThread) -> int:
 
 
 @pytest.mark.parametrize("path", LOGS)
-@pytest.mark.parametrize("name", ["nacos_core.consensus.raft.driver", "nacos_core.drivers", "nacos_core", "core-raft"])
+@pytest.mark.parametrize("name", ["nacos_core.consensus.raft.driver", "nacos_core.consensus", "core-raft"])
 def test_log_level_applies_to_the_named_logger(own: NodeThread, path: str, name: str) -> None:
     def logs_a_snapshot() -> bool:
         before = count_logged_snapshots(own)
@@ -70,7 +70,7 @@ def test_log_level_applies_to_the_named_logger(own: NodeThread, path: str, name:
 
 @pytest.mark.parametrize(
     ("name", "status"),
-    [("nacos_core.drivers.absent", 400), ("nacos_core.drivers.distro", 200), ("naming-main", 200), ("core-auth", 200)],
+    [("nacos_core.absent", 400), ("core-distro", 200), ("naming-main", 200), ("core-auth", 200)],
 )
 def test_log_level_of_another_name_leaves_the_logger_alone(own: NodeThread, name: str, status: int) -> None:
     before = count_logged_snapshots(own)
@@ -80,8 +80,8 @@ def test_log_level_of_another_name_leaves_the_logger_alone(own: NodeThread, name
     assert set_level(own, LOGS[0], "nacos_core", "info").status == 200
 
 
-def test_old_and_foreign_names_of_loggers_stand_for_modules() -> None:
-    names = {*operations._DRIVERS.values(), *operations._ALIASES.values()}
+def test_foreign_names_of_loggers_stand_for_modules() -> None:
+    names = operations._ALIASES.values()
     assert [name for name in names if find_spec(f"nacos_core.{name}") is None] == []
 
 

@@ -19,28 +19,6 @@ from nacos_core.server.responses import PARAMETER_MISSING, VALIDATION
 _logger = logging.getLogger(__name__)
 
 _ROOT: Final = "nacos_core"
-_DRIVERS: Final = {
-    **{name: f"features.{name}.tasks" for name in ("audit", "dns", "locks")},
-    **{name: f"features.accounts.tasks.{name}" for name in ("hash_renewal", "ldap")},
-    **{name: f"features.naming.tasks.{name}" for name in ("health", "health_mysql", "heartbeat")},
-    **{name: f"server.connections.{name}" for name in ("certificates", "detection")},
-    "backups": "features.backup.tasks",
-    "client_holdings": "server.clients.config_queries",
-    "cluster": "consensus.membership.driver",
-    "cluster_query": "server.clients.queries",
-    "distro": "consensus.distro.driver",
-    "forwarding": "consensus.distro.forwarding_driver",
-    "history": "features.memory.tasks.history",
-    "loads": "features.members.tasks.loads",
-    "quotas": "features.config.tasks.quotas",
-    "raft": "consensus.raft.driver",
-    "saved_instances": "system.journal",
-    "schemas": "features.config.tasks.validation",
-    "slow_requests": "features.telemetry.tasks.slow_requests",
-    "stalls": "system.stalls",
-    "udp": "server.push.udp_port",
-}
-"""The loggers below ``nacos_core.drivers`` of version 0.1.0, with their present names."""
 _LEVELS: Final = {
     **dict.fromkeys(("all", "trace", "debug"), logging.DEBUG),
     "info": logging.INFO,
@@ -50,14 +28,9 @@ _LEVELS: Final = {
 }
 """By the names of Nacos and of ``--log-level``."""
 _ALIASES: Final = {
-    **{f"core-{name}": _DRIVERS[name] for name in ("raft", "distro", "cluster")},
-    **{f"naming-{name}": _DRIVERS[name] for name in ("raft", "distro")},
-    **{
-        f"nacos_core.{parent}.{name}": present
-        for parent in ("config", "features.config", "features.config.validation")  # up to 0.5.0
-        for name, present in (("schema", "features.config.subjects"), ("tasks.schemas", _DRIVERS["schemas"]))
-    },
-    **{f"nacos_core.{parent}config.tasks.history": _DRIVERS["history"] for parent in ("", "features.")},  # up to 0.5.0
+    **dict.fromkeys(("core-raft", "naming-raft"), "consensus.raft.driver"),
+    **dict.fromkeys(("core-distro", "naming-distro"), "consensus.distro.driver"),
+    "core-cluster": "consensus.membership.driver",
     "core": "consensus",
     "core-auth": "features.accounts",
     "config-server": "features.config",
@@ -127,32 +100,20 @@ def set_log_level(call: Call, asked: ChangedLogLevel) -> str:
     if number is None:
         raise RequestError(400, VALIDATION, f"unknown logLevel {level!r}: use {', '.join(_LEVELS)}")
     known = sorted(each for each in logging.root.manager.loggerDict if f"{each}.".startswith(f"{_ROOT}."))
-    selected = _find_loggers(name, known)
+    selected = f"{_ROOT}.{_ALIASES[name]}" if name in _ALIASES else name if name in known else ""
     if not selected and not name.startswith(_NACOS_PREFIXES):
         text = f"logName: there is no logger {name!r}, there are {', '.join((*_ALIASES, *known))}"
         raise RequestError(400, VALIDATION, text)
     if not selected:
         _logger.warning("ignoring the level of %.40r: only Nacos has this logger", name)
         return "ok"
-    for full_name in selected:
-        for below in known:
-            if below.startswith(f"{full_name}."):
-                logging.getLogger(below).setLevel(logging.NOTSET)  # inherits the level
-        logging.getLogger(full_name).setLevel(number)
-    shown = selected[0] if len(selected) == 1 else name
-    _logger.warning("set the level of the logger %s to %s", shown, level.lower())
-    call.note("logger.set", f"logger {shown}", level.lower())
+    for below in known:
+        if below.startswith(f"{selected}."):
+            logging.getLogger(below).setLevel(logging.NOTSET)  # inherits the level
+    logging.getLogger(selected).setLevel(number)
+    _logger.warning("set the level of the logger %s to %s", selected, level.lower())
+    call.note("logger.set", f"logger {selected}", level.lower())
     return "ok"
-
-
-def _find_loggers(name: str, known: list[str]) -> list[str]:
-    """Return the loggers for a name of this version, of Nacos, or of version 0.1.0, which had other folders."""
-    if name in _ALIASES:
-        return [f"{_ROOT}.{_ALIASES[name]}"]
-    if drivers := [new for old, new in _DRIVERS.items() if f"{_ROOT}.drivers.{old}.".startswith(f"{name}.")]:
-        return [_ROOT] if name == _ROOT else [f"{_ROOT}.{new}" for new in drivers]
-    moved = (name.replace(_ROOT, f"{_ROOT}{parent}", 1) for parent in ("", ".consensus", ".features"))
-    return [each for each in moved if each in known][:1]
 
 
 @endpoint(POST("/nacos/v3/admin/cs/ops/localCache"), access="administrator", response=str)
