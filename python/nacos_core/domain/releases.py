@@ -103,3 +103,5 @@ SECRET_NOTES_VERSION: Final = 7
 """Protocol: members keep the key of the digests when the secret changes. Earlier ones always derive it anew."""
 
 # 0.8.0
+DIFFERENCES_VERSION: Final = 8
+"""Log, snapshots: a webhook can be set up for differences. Earlier leaders send them to every webhook."""

@@ -23,6 +23,8 @@ class ListedWebhook(msgspec.Struct, rename="camel"):
     """Events that it did not get, or only in a shortened form."""
     error: str
     """Why the last attempt has failed; empty after a success."""
+    differences: bool = True
+    """It gets changed lines, not only the names of their keys. Older servers always send them."""
 
 
 class AddedWebhook(msgspec.Struct):

@@ -28,6 +28,11 @@ _settings: Final = combine(
     option("--namespaces", metavar="LIST", help="namespace ids, separated by commas (all)"),
     option("--groups", metavar="LIST", help="groups, separated by commas; '!dubbo' leaves one out (all)"),
     option(
+        "--differences/--no-differences",
+        default=None,
+        help="send the changed lines, with masks for recognized passwords (only the names of their keys)",
+    ),
+    option(
         "--robot-secret", help=f"secret of a DingTalk or Feishu robot; with --format, {_ROBOT_VARIABLE} can give it"
     ),
 )
@@ -42,7 +47,8 @@ def list_webhooks(out: Printer, client: BlockingClient) -> None:
     def row(each: ListedWebhook) -> tuple[object, ...]:
         places = (",".join(each.namespaces) or "all") + (f"/{','.join(each.groups)}" if each.groups else "")
         counts = each.delivered_count, each.waiting_count, each.dropped_count
-        return each.name, each.address, each.format, ",".join(each.events) or "all", places, *counts, each.error
+        events = (",".join(each.events) or "all") + (" with differences" if each.differences else "")
+        return each.name, each.address, each.format, events, places, *counts, each.error
 
     heads = ("NAME", "ADDRESS", "FORMAT", "EVENTS", "NAMESPACES", "DELIVERED", "WAITING", "DROPPED", "ERROR")
     out.items(client.webhooks.list(), heads, row)

@@ -84,7 +84,7 @@ def test_changes_arrive_in_order_signed_and_without_secrets(start, receiver, cap
     with start(1) as cluster:
         config = cluster[0].config
         config.publish("before.yaml", "a: 1")
-        secret = add(cluster, receiver.url.replace("//", "//user:pa55@"), events="config")
+        secret = add(cluster, receiver.url.replace("//", "//user:pa55@"), events="config", differences="true")
         config.publish("db.yaml", "size: 1\npassword: first-secret\n")
         config.publish("db.yaml", "size: 2\npassword: second-secret\n")
         config.remove("db.yaml")
@@ -378,11 +378,33 @@ def test_returning_trouble_is_reported_beside_a_permanent_one(start, receiver) -
         pass_time(cluster, lambda: receiver.accepted("cluster.recovered"))
 
 
+@pytest.mark.parametrize("format", ["standard", "slack"])
+def test_target_gets_only_names_of_keys_until_it_is_set_up_for_differences(start, receiver, format) -> None:
+    def change(jwt: str, pool: int) -> str:
+        count = len(receiver.received)
+        cluster[0].config.publish("a.yaml", f"jwt: {jwt}\nhost: db-seven\npool: {pool}\n")
+        return wait_for(cluster, receiver, count + 1)[-1].body.decode()
+
+    receiver.body = CONFIRMATIONS[format]
+    with start(1) as cluster:
+        add(cluster, receiver.url, format=format)
+        assert "hunter" not in change("hunter-one", 5)
+        named = change("hunter-two", 6)
+        assert ('"keys":["jwt","pool"]' if format == "standard" else "(keys: jwt, pool)") in named
+        assert ("hunter" in named, "pool: 6" in named, listed(cluster)["differences"]) == (False, False, False)
+        call(cluster, "PUT", name="a", differences="true")
+        call(cluster, "PUT", name="a", events="config")
+        compared = change("hunter-two", 7)
+        assert ("+pool: 7" in compared, "hunter" in compared, "db-seven" in compared) == (True, False, False)
+        call(cluster, "PUT", name="a", differences="false")
+        assert "pool: 8" not in change("hunter-two", 8)
+
+
 def test_change_that_cannot_be_compared_is_sent_without_its_difference(start, receiver, monkeypatch) -> None:
     """Otherwise each restart of the task would meet it again, and no target would get another event."""
     monkeypatch.setattr(changes, "hidden_difference", lambda *arguments: 1 / 0)
     with start(1) as cluster:
-        add(cluster, receiver.url)
+        add(cluster, receiver.url, differences="true")
         cluster[0].config.publish("a", "x")
         assert wait_for(cluster, receiver, 1)[0].json["data"]["difference"] == ""
 
@@ -392,7 +414,7 @@ def test_difference_is_computed_once_for_all_targets(start, receiver, monkeypatc
     monkeypatch.setattr(changes, "hidden_difference", lambda old, new, *_: compared.append(new) or new)
     with start(1) as cluster:
         for name in "abcd":
-            add(cluster, receiver.url, name)
+            add(cluster, receiver.url, name, differences="true")
         cluster[0].config.publish("a", "x")
         assert [each.json["data"]["difference"] for each in wait_for(cluster, receiver, 4)] == ["x"] * 4
     assert compared == ["x"]

@@ -5,6 +5,8 @@ export const t = textsOf({
   address: ["Address", "地址"],
   all: ["all", "全部"],
   changeNamed: ["Change {name}", "修改 {name}"],
+  changedLines: ["names of keys, and the changed lines", "键名及变更的行"],
+  contents: ["Contents", "配置内容"],
   copyNow: [
     "The receiver verifies requests with this secret. Copy it now: it cannot be shown again.",
     "接收方使用此密钥验证请求。请立即复制，之后无法再次查看。",
@@ -22,6 +24,11 @@ export const t = textsOf({
   groups: ["Groups", "分组"],
   groupsHelp: ["Separated by commas; !dubbo leaves that one out. Empty: all", "以逗号分隔；!dubbo 表示排除该分组；留空表示全部"],
   isAdded: ["{name} is added", "{name} 已添加"],
+  keyNames: ["only names of keys", "仅键名"],
+  maskingGuesses: [
+    "Passwords are masked only if they are recognized. Everybody who reads the messages sees the other values.",
+    "只有被识别出的密码才会隐藏，消息的所有读者都能看到其他值。",
+  ],
   name: ["Name", "名称"],
   namespaces: ["Namespaces", "命名空间"],
   namespacesHelp: ["Ids, separated by commas. Empty: all", "命名空间 ID，以逗号分隔；留空表示全部"],
@@ -39,6 +46,7 @@ export const t = textsOf({
   robotSecret: ["Secret of the robot", "机器人加签密钥"],
   save: ["Save", "保存"],
   secret: ["Secret", "密钥"],
+  sendsDifferences: ["Send the changed lines, not only the names of their keys", "发送变更的行，而不只是键名"],
   state: ["Delivery", "投递"],
   testNamed: ["Test {name}", "测试 {name}"],
   title: ["Webhooks", "Webhook 通知"],

@@ -5,7 +5,7 @@ import { api, type Data } from "../../api/client";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { confirm, Dialog, toast, toastError } from "../../components/dialog";
-import { SelectField, TextField } from "../../components/fields";
+import { Checkbox, SelectField, TextField } from "../../components/fields";
 import { IconButton } from "../../components/icon_button";
 import { isAdministrator } from "../../session";
 import { t } from "./texts";
@@ -96,6 +96,8 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
         <dd>{webhook.namespaces.join(", ") || t("all")}</dd>
         <dt>{t("groups")}</dt>
         <dd>{webhook.groups.join(", ") || t("all")}</dd>
+        <dt>{t("contents")}</dt>
+        <dd>{t(webhook.differences ? "changedLines" : "keyNames")}</dd>
         <dt>{t("state")}</dt>
         <dd>
           {t("counts", counts)}
@@ -112,6 +114,7 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
     events: old?.events.join(",") ?? "",
     namespaces: old?.namespaces.join(",") ?? "",
     groups: old?.groups.join(",") ?? "",
+    differences: old?.differences ?? false,
   };
   const [name, setName] = useState(old?.name ?? "");
   const [url, setUrl] = useState("");
@@ -119,6 +122,7 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
   const [events, setEvents] = useState(first.events);
   const [namespaces, setNamespaces] = useState(first.namespaces);
   const [groups, setGroups] = useState(first.groups);
+  const [differences, setDifferences] = useState(first.differences);
   const [robotSecret, setRobotSecret] = useState("");
   const [secret, setSecret] = useState("");
   const hasRobot = format === "dingtalk" || format === "feishu";
@@ -130,6 +134,7 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       ...(events !== first.events && { events }),
       ...(namespaces !== first.namespaces && { namespaces }),
       ...(groups !== first.groups && { groups }),
+      ...(differences !== first.differences && { differences }),
       ...(hasRobot && robotSecret && { robotSecret }),
     };
     if (old) await api.put(PATH, form);
@@ -166,6 +171,8 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       <TextField label={t("events")} help={t("eventsHelp")} value={events} onInput={setEvents} isCode />
       <TextField label={t("namespaces")} help={t("namespacesHelp")} value={namespaces} onInput={setNamespaces} isCode />
       <TextField label={t("groups")} help={t("groupsHelp")} value={groups} onInput={setGroups} isCode />
+      <Checkbox label={t("sendsDifferences")} isChecked={differences} onChange={setDifferences} />
+      {differences && <p class="notice">{t("maskingGuesses")}</p>}
     </Dialog>
   );
 }

@@ -7,7 +7,7 @@ from nacos_core.client.administration import duplicates
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
@@ -27,6 +27,8 @@ class WebhookSettings(TypedDict, total=False):
     """``!dubbo`` leaves that group out."""
     robot_secret: str | None
     """The secret of a DingTalk or Feishu robot."""
+    differences: bool | None
+    """Send the changed lines of configurations, with masks, and not only the names of their keys."""
 
 
 class Webhooks:
@@ -50,6 +52,10 @@ class Webhooks:
         """Change a webhook. Its secret and its waiting events stay."""
         await self._require(name)
         await self._remote.send("PUT", _PATH, name=name, url=url, **await self._encode(settings))
+        if settings.get("differences") is False and any(
+            [it.differences async for it in self.list() if it.name == name]
+        ):
+            raise NotSupported(f"{name} still gets differences, because this server always sends them: upgrade it")
 
     async def test(self, name: str) -> None:
         """Send a test event. Raise ``ServerRefused`` unless it has arrived."""

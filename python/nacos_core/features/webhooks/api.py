@@ -17,7 +17,7 @@ from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
 from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_flag, optional_text, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
 from nacos_core.system.outbound import NotReached, resolve
@@ -46,6 +46,7 @@ def list_webhooks(call: Call) -> list[ListedWebhook]:
                 delivered_count=progress.delivered_count,
                 dropped_count=progress.dropped_count,
                 error=progress.error,
+                differences=name in webhooks.with_differences,
             )
         )
     return listed
@@ -62,6 +63,7 @@ class DescribedWebhook(OneWebhook):
     namespaces: str | None = optional_text(Input("namespaces", "Namespace ids, separated by commas (default: all)."))
     groups: str | None = optional_text(Input("groups", "Groups, separated by commas; `!dubbo` leaves that one out."))
     robot_secret: str | None = optional_text(Input("robotSecret", "Secret for the signature of DingTalk or Feishu."))
+    differences: bool | None = optional_flag("differences", "Send changed lines, not only the names of their keys.")
 
 
 @endpoint(POST(_PATH), access="administrator", response=AddedWebhook)
@@ -69,7 +71,8 @@ async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
     secret = call.context.own(rules.Secrets).make()
     target = await _read(call, params, Target(params.name, "", "standard", secret))
-    await call.context.writes.apply(AddTarget(target, rules.read_groups(params.groups or "")), call.request)
+    groups = rules.read_groups(params.groups or "")
+    await call.context.writes.apply(AddTarget(target, groups, bool(params.differences)), call.request)
     return AddedWebhook(params.name, secret)
 
 
@@ -77,9 +80,10 @@ async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
 async def change_webhook(call: Call, params: DescribedWebhook) -> bool:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
-    kept = call.context.state[Webhooks].groups.get(params.name, ())
-    groups = kept if params.groups is None else rules.read_groups(params.groups)
-    await call.context.writes.apply(ChangeTarget(target, groups), call.request)
+    webhooks = call.context.state[Webhooks]
+    differences = params.name in webhooks.with_differences if params.differences is None else params.differences
+    groups = webhooks.groups.get(params.name, ()) if params.groups is None else rules.read_groups(params.groups)
+    await call.context.writes.apply(ChangeTarget(target, groups, differences), call.request)
     return True
 
 

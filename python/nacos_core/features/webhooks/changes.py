@@ -4,7 +4,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.config.releases import STEP
-from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.events import ConfigEvent
 from nacos_core.formats.masking.hiding import Finder, hidden_difference
 
 if TYPE_CHECKING:
@@ -22,8 +22,8 @@ def is_announced(change: "HistoryEvent") -> bool:
     return change.gray[3].partition(" ")[2] == f"{change.group}/{change.data_id}"
 
 
-def describe(change: "HistoryEvent") -> Event:
-    """Return the event without a difference. It has no md5, which would help to guess a secret."""
+def describe(change: "HistoryEvent") -> ConfigEvent:
+    """Return the event without keys and difference. It has no md5, which would help to guess a secret."""
     operation, author = _OPERATIONS[change.operation], change.source_user or ""
     gray_name = "" if change.gray is None else change.gray[0]
     subject = f"Gray release {gray_name} of" if gray_name else "Configuration"
@@ -37,8 +37,10 @@ def describe(change: "HistoryEvent") -> Event:
         "user": author,
         "message": change.message,
         "historyId": change.id,
+        "keysCount": 0,
+        "difference": "",
     }
-    return Event("config.changed", change.stamped_ms, change.namespace, summary, details)
+    return ConfigEvent("config.changed", change.stamped_ms, change.namespace, summary, details)
 
 
 def compare(change: "HistoryEvent", known: Collection[str] = (), find: Finder | None = None) -> str:

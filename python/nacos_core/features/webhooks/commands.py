@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import GROUPS_VERSION, REASONS_VERSION
+from nacos_core.domain.releases import DIFFERENCES_VERSION, GROUPS_VERSION, REASONS_VERSION
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
@@ -29,9 +29,18 @@ class _OfWebhooks(Command, frozen=True):
 class _OfTarget(_OfWebhooks, frozen=True):
     target: Target
     groups: tuple[str, ...] = ()
+    gets_differences: bool = False
 
     def needed_version(self) -> int:
+        if self.gets_differences:
+            return DIFFERENCES_VERSION
         return GROUPS_VERSION if self.groups else self.min_version
+
+    def describe(self) -> tuple[str, str]:
+        target = self.target
+        types, namespaces = ", ".join(target.types) or "all events", ", ".join(target.namespaces) or "all namespaces"
+        more = "; with differences" if self.gets_differences else ""
+        return f"webhook {target.name}", f"{show_url(target.url)} ({target.format}): {types}; {namespaces}{more}"
 
 
 class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
@@ -43,12 +52,9 @@ class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
             raise CommandRefused(f"there already is a webhook {self.target.name}: change it, or choose another name")
         if len(webhooks.targets) >= TARGETS_COUNT_MAX:
             raise CommandRefused(f"there are {TARGETS_COUNT_MAX} webhooks, which is the limit: remove one")
-        webhooks.set_groups(self.target.name, self.groups)
+        webhooks.set_options(self.target.name, self.groups, gets_differences=self.gets_differences)
         webhooks.add(self.target, index, state.hub.configs.last_event_id)
         return None
-
-    def describe(self) -> tuple[str, str]:
-        return _describe(self.target)
 
 
 class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
@@ -60,14 +66,11 @@ class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
         old = state[Webhooks].targets.get(self.target.name)
         if old is None:
             raise CommandRefused(f"there is no webhook {self.target.name}")
-        state[Webhooks].set_groups(self.target.name, self.groups)
+        state[Webhooks].set_options(self.target.name, self.groups, gets_differences=self.gets_differences)
         state[Webhooks].replace(
             msgspec.structs.replace(self.target, secret=old.secret), state.hub.configs.last_event_id
         )
         return None
-
-    def describe(self) -> tuple[str, str]:
-        return _describe(self.target)
 
 
 class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
@@ -154,11 +157,6 @@ def _of_service(type: EventType, now_ms: int, key: Key, predicate: str, reasons:
     if reasons:
         summary, details["reasons"] = f"{summary} Reasons: {reasons}.", reasons
     return Event(type, now_ms, namespace, summary, details)
-
-
-def _describe(target: Target) -> tuple[str, str]:
-    types, namespaces = ", ".join(target.types) or "all events", ", ".join(target.namespaces) or "all namespaces"
-    return f"webhook {target.name}", f"{show_url(target.url)} ({target.format}): {types}; {namespaces}"
 
 
 COMMANDS: Final = (AddTarget, ChangeTarget, RemoveTarget, Advance, Announce, ReportServices)

@@ -44,6 +44,13 @@ class Event(msgspec.Struct, frozen=True, array_like=True):
         return str(self.details.get("groupName", ""))
 
 
+class ConfigEvent(Event, frozen=True):
+    """The change of a configuration. It comes from the history, and is never in the log."""
+
+    keys: tuple[str, ...] = ()
+    """The names of the first keys that have changed. The detail ``keysCount`` counts all."""
+
+
 def describe_state(key: Key, old: Condition, new: Condition, now_ms: int) -> Event:
     """Return the event of a service whose state has changed."""
     namespace, group, name = key

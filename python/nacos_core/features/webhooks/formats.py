@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.printable import to_line, to_lines
-from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.events import ConfigEvent, Event
 from nacos_core.features.webhooks.rules import SECRET_PREFIX
 from nacos_core.features.webhooks.state import Target
 from nacos_core.system.clock import timestamp
@@ -53,7 +53,8 @@ def build(
     match target.format:
         case "standard":
             (event,) = events
-            data = {"namespaceId": event.namespace, "summary": event.summary, **event.details}
+            data: dict[str, object] = {"namespaceId": event.namespace, "summary": event.summary, **event.details}
+            data |= {"keys": event.keys} if isinstance(event, ConfigEvent) else {}
             data |= {"url": link} if link else {}
             body = {"type": event.type, "timestamp": timestamp(event.time_ms), "clusterId": cluster_id, "data": data}
         case "slack":
@@ -84,11 +85,12 @@ def build(
 def shorten(target: Target, events: Sequence[Event]) -> list[list[Event]]:
     """Return what to try instead of events that the receiver refuses: without free texts; for chats, only counted."""
     versions = []
-    if any(each.details.get(name) for each in events for name in _FREE_TEXTS):
+    if any(each.details.get(name) for each in events for name in (*_FREE_TEXTS, "keysCount")):
         versions.append([_remove_texts(each) for each in events])
     if target.format != "standard":
         counted = ", ".join(f"{type}: {count}" for type, count in Counter(each.type for each in events).items())
-        versions.append([replace(events[-1], summary=f"Events of the type {counted}.", details={"isShortened": True})])
+        last = _remove_texts(events[-1])
+        versions.append([replace(last, summary=f"Events of the type {counted}.", details={"isShortened": True})])
     return versions
 
 
@@ -97,11 +99,20 @@ def _remove_texts(event: Event) -> Event:
     for name in _FREE_TEXTS:
         if text := details.get(name):
             summary, details[name] = summary.replace(f": {text}", ""), ""
+    if isinstance(event, ConfigEvent):
+        event = replace(event, keys=())
     return replace(event, summary=summary, details=details)
 
 
+def _summarize(event: Event) -> str:
+    if not (isinstance(event, ConfigEvent) and event.keys):
+        return event.summary
+    rest_count = int(event.details["keysCount"]) - len(event.keys)
+    return f"{event.summary} (keys: {', '.join(event.keys)}{f' and {rest_count} more' if rest_count else ''})"
+
+
 def _write(events: Sequence[Event], replaced: dict[int, str], cluster_id: str, link: str) -> str:
-    lines = [_cut(to_line(each.summary).translate(replaced), _LINE_BYTES_MAX) for each in events[:CHAT_LINES_COUNT]]
+    lines = [_cut(to_line(_summarize(each)).translate(replaced), _LINE_BYTES_MAX) for each in events[:CHAT_LINES_COUNT]]
     if len(events) > CHAT_LINES_COUNT:
         counted = Counter(each.type for each in events[CHAT_LINES_COUNT:])
         lines += [f"Further {_COUNTED[type]}: {count}" for type, count in counted.items()]

@@ -70,6 +70,7 @@ class SavedWebhooks(msgspec.Struct):
     webhook_events: list[Event] = []
     webhook_last_number: int = 0
     webhook_down_services: list[tuple[Key, int]] = []
+    webhook_differences: list[str] = []
 
 
 class Webhooks:
@@ -81,6 +82,8 @@ class Webhooks:
         self.targets: dict[str, Target] = {}
         self.groups: dict[str, tuple[str, ...]] = {}
         """The filters of the targets that have one. ``Target`` must keep the form that 0.4.0 compares."""
+        self.with_differences: set[str] = set()
+        """The targets that get the changed lines of configurations. Others get only the names of keys."""
         self.progress: dict[str, Progress] = {}
         self.last_number = 0
         """Number of the newest event of the queue."""
@@ -108,8 +111,11 @@ class Webhooks:
         is_included = group in groups or all(each.startswith("!") for each in groups)
         return is_included and f"!{group}" not in groups and target.wants(type, namespace)
 
-    def set_groups(self, name: str, groups: tuple[str, ...]) -> None:
-        """Give a target only the events of these groups, or of all but those with ``!``."""
+    def set_options(self, name: str, groups: tuple[str, ...], *, gets_differences: bool) -> None:
+        """Give a target only the events of these groups, or of all but those with ``!``, and perhaps differences."""
+        self.with_differences.discard(name)
+        if gets_differences:
+            self.with_differences.add(name)
         self.groups.pop(name, None)
         if groups:
             self.groups[name] = groups
@@ -143,7 +149,7 @@ class Webhooks:
         if self.targets.pop(name, None) is None:
             return False
         del self.progress[name]
-        self.set_groups(name, ())
+        self.set_options(name, (), gets_differences=False)
         self._trim()
         if not self.is_taken("service.down", "service.recovered"):
             self.down_services.clear()
@@ -161,7 +167,12 @@ class Webhooks:
         """Return the state for a snapshot."""
         targets = [(each, self.progress[name]) for name, each in self.targets.items()]
         return SavedWebhooks(
-            targets, dict(self.groups), list(self._events), self.last_number, list(self.down_services.items())
+            targets,
+            dict(self.groups),
+            list(self._events),
+            self.last_number,
+            list(self.down_services.items()),
+            sorted(self.with_differences),
         )
 
     def restore(self, saved: SavedWebhooks) -> None:
@@ -169,6 +180,7 @@ class Webhooks:
         self.targets = {target.name: target for target, _ in saved.webhook_targets}
         self.progress = {target.name: progress for target, progress in saved.webhook_targets}
         self.groups = dict(saved.webhook_groups)
+        self.with_differences = set(saved.webhook_differences)
         self._events = deque(saved.webhook_events, maxlen=QUEUE_COUNT_MAX)
         self.last_number = saved.webhook_last_number
         self.down_services = dict(saved.webhook_down_services)

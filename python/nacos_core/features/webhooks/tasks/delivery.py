@@ -22,6 +22,7 @@ from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
 from nacos_core.features.webhooks.event_queue import Batch, EventQueue
+from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
 from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.sender import Sender
@@ -74,6 +75,7 @@ class Delivery:
         self._differences = differences
         self._host = host
         self._webhooks = host.context.state[Webhooks]
+        self._gets_differences = target.name in self._webhooks.with_differences
         self._progress = self._webhooks.progress[target.name]
         self._is_chat = target.format != "standard"
         self._unlogged = EventQueue(is_chat=self._is_chat)
@@ -88,6 +90,10 @@ class Delivery:
         self._drops: Counter[str] = Counter()
         """The dropped events that no warning has named yet, by reason."""
         self._has_drops = trio.Event()
+
+    def is_for(self, target: Target | None) -> bool:
+        """Return whether the target is still the same. Otherwise a message that waits here must be built anew."""
+        return target == self.target and self._gets_differences == (target.name in self._webhooks.with_differences)
 
     def add_unlogged(self, event: "Event") -> None:
         """Send an event that is not in the log."""
@@ -177,9 +183,12 @@ class Delivery:
             await self._wait_for_receiver()
             found, last_id = self._scan_changes()
             if found:
-                events = [changes.describe(each) for each in found]
-                if len(found) == 1:
-                    events[0].details["difference"] = await self._differences.find(found[0])
+                has_difference = len(found) == 1 and self._gets_differences
+                events: list[Event] = [
+                    await self._differences.describe(each, has_difference=has_difference)
+                    for each in found[:CHAT_LINES_COUNT]
+                ]
+                events += map(changes.describe, found[CHAT_LINES_COUNT:])
                 message = _Message(f"msg_c{last_id}_{events[-1].time_ms}", events)
                 while not await self._try("c", message):  # noqa: ASYNC110 - these are retries
                     await trio.sleep(_find_pause(message))

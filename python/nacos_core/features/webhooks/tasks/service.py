@@ -4,7 +4,6 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.features.webhooks.tasks.differences import Differences
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 async def run_webhooks(host: "Host") -> None:
     """Return once the last target is removed."""
     webhooks = host.context.state[Webhooks]
-    differences = Differences(host.context.background, host.context.state[Values])
+    differences = Differences(host.context)
     running: dict[tuple[str, int], tuple[Delivery, trio.CancelScope]] = {}
 
     def send_directly(event: "Event") -> None:
@@ -39,7 +38,7 @@ async def run_webhooks(host: "Host") -> None:
             changed = trio.Event()
             webhooks.on_targets_changed = changed.set
             wanted = {(name, webhooks.progress[name].added_index): each for name, each in webhooks.targets.items()}
-            for key in [key for key, (delivery, _) in running.items() if delivery.target != wanted.get(key)]:
+            for key in [key for key, (delivery, _) in running.items() if not delivery.is_for(wanted.get(key))]:
                 running.pop(key)[1].cancel()
             for key in sorted(wanted.keys() - running.keys()):
                 running[key] = Delivery(host, wanted[key], differences), trio.CancelScope()
