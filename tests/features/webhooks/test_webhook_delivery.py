@@ -383,7 +383,9 @@ def test_target_gets_only_names_of_keys_until_it_is_set_up_for_differences(start
     def change(jwt: str, pool: int) -> str:
         count = len(receiver.received)
         cluster[0].config.publish("a.yaml", f"jwt: {jwt}\nhost: db-seven\npool: {pool}\n")
-        return wait_for(cluster, receiver, count + 1)[-1].body.decode()
+        body = wait_for(cluster, receiver, count + 1)[-1].body.decode()
+        pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0)  # otherwise a changed target gets it again
+        return body
 
     receiver.body = CONFIRMATIONS[format]
     with start(1) as cluster:
@@ -443,7 +445,7 @@ def taken(receiver, text: str) -> list[bytes]:
 def test_refused_change_arrives_shortened_and_counts_as_dropped(start, receiver, caplog, format, refusal) -> None:
     receiver.body, receiver.refused_text, receiver.refusal = CONFIRMATIONS[format], b"poison", refusal
     with start(1) as cluster:
-        add(cluster, receiver.url, format=format)
+        add(cluster, receiver.url, format=format, differences="true")
         cluster[0].config.publish("links.yaml", "help: http://poison.test/")
         pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0)
         shown = listed(cluster)
