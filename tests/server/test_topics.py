@@ -34,6 +34,7 @@ from nacos_core.features.rollouts.tasks import driver as rollouts
 from nacos_core.features.rollouts.tasks import forecast
 from nacos_core.results.cluster import EncryptionStatus, MemberSecret
 from nacos_core.results.config import ListeningClient
+from nacos_core.results.naming import UncheckedInstance
 from nacos_core.server.clients.own import HEAVIEST_CLIENTS
 from nacos_core.server.clients.stale import STALE_CLIENTS, StaleClients
 from nacos_core.server.samples import AddressLoad
@@ -187,6 +188,16 @@ CASES = [
             unmerged.Part(),
             '{"changes":[],"version":null,"is_complete":true,"backup":"","value":null,"gaps":null,"damaged":"",'
             '"settled":[]}',
+        ),
+    ),
+    in_json(
+        naming.UNCHECKED,
+        "unchecked-instances",
+        (("n", "x"), '["n","x"]'),
+        (
+            [UncheckedInstance(*KEY, "ip", 80, "c", "why")],
+            '[{"namespaceId":"n","groupName":"g","serviceName":"x","ip":"ip","port":80,"clusterName":"c",'
+            '"reason":"why"}]',
         ),
     ),
     in_json(rollouts.TOPIC, "rollout", (KEY, JSON_KEY), (REPORT, JSON_REPORT)),

@@ -31,6 +31,8 @@ snapshots.TRAILING_ENTRIES_COUNT = 0
 sys.exit(cli.main(sys.argv[1:]))
 """
 """The usual program, but a member that misses one entry before a snapshot needs that snapshot."""
+NO_HEALTH_CHECKS = {"NACOS_CORE_HEALTH_CHECK_NETWORKS": "none"}
+"""Tests register persistent instances at made-up addresses, which no node may dial. An option overrides this."""
 StartNode = Callable[..., "NodeProcess"]
 """Function that starts a node with these arguments in its own folder."""
 
@@ -87,6 +89,8 @@ class NodeProcess:
         folder.mkdir(parents=True, exist_ok=True)
         self.arguments = list(arguments)
         self.environment = clean_environment() | dict(environment or {})
+        self.has_default_checks = False
+        """Only for a node on loopback, or in a network namespace of the test."""
         self.port = 0
         self.host = "127.0.0.1"
         self.trust: ssl.SSLContext | None = None
@@ -148,6 +152,11 @@ class NodeProcess:
         if not self.port:
             self.port = printed_port(self.lines)
 
+    def _build_environment(self) -> dict[str, str]:
+        """Earlier releases do not know the value `none`, and check nothing by default."""
+        is_current = sys.executable in (self._command or [self._interpreter])
+        return (NO_HEALTH_CHECKS if is_current and not self.has_default_checks else {}) | self.environment
+
     def use(self, interpreter: str, program: str = "", *, may_fork: bool = True) -> None:
         """Use the version installed for this interpreter from the next start on, perhaps through a program."""
         self._interpreter = interpreter
@@ -174,14 +183,14 @@ class NodeProcess:
         with (self.folder / "stderr").open("ab") as errors, open(writing, "wb") as output:
             if self._command:
                 self._process = subprocess.Popen(
-                    command, stdout=output, stderr=errors, cwd=self.folder, env=self.environment
+                    command, stdout=output, stderr=errors, cwd=self.folder, env=self._build_environment()
                 )
             else:
                 with Path(os.devnull).open("rb") as nothing:
                     streams = [stream.fileno() for stream in (nothing, output, errors)]
                     arguments = command[len(COMMAND) :]
                     self._process = ForkedProcess(
-                        arguments, self.folder, self.environment, streams, interpreter=self._interpreter
+                        arguments, self.folder, self._build_environment(), streams, interpreter=self._interpreter
                     )
         self._output = _Output(reading)
         self.lines = self._output.lines

@@ -20,6 +20,7 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.system.logs import OneLine
 from nacos_core.testing.clock import MovableClock, pause, wait_until_idle
 from support.command_lines import parse_flags
+from support.node_process import NO_HEALTH_CHECKS
 from support.ports import free_ports
 
 if TYPE_CHECKING:
@@ -161,7 +162,9 @@ class NodeThread:
         if self._merges_changes:
             runtime = msgspec.structs.replace(runtime, merges_changes=True)
         with _log_level(flags.get("log_level")):
-            async with run_node(settings.load(flags, self.environment), runtime=runtime) as self.node:
+            async with run_node(
+                settings.load(flags, NO_HEALTH_CHECKS | self.environment), runtime=runtime
+            ) as self.node:
                 yield self.node
 
     async def _advance(self, seconds: float, steps: int) -> None:

@@ -270,6 +270,7 @@ class BlockingNamingClient(_Part[Services]):
     watch = blocking_iterator(Services.watch)
     names = blocking_items(Services.names)
     stored = blocking_items(Services.stored)
+    unchecked = blocking(Services.unchecked)
     update = blocking(Services.update)
     remove_unreachable = blocking(Services.remove_unreachable)
     history = blocking(Services.history)

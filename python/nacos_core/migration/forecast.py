@@ -45,7 +45,7 @@ async def check_instances(
         if verdict["refusal"]:
             refused.append(each)
             report.add("instances", "refused", name, verdict["refusal"])
-        elif _has_check(service, each) and not verdict["mayBeChecked"]:
+        elif _loses_check(service, each, verdict):
             report.note(
                 f"{name} loses its health check: it needs an IP address in --health-check-networks of the target"
             )
@@ -62,6 +62,9 @@ async def _ask(target: AnyServer, namespace: str, service: Service, instances: l
     return verdicts
 
 
-def _has_check(service: Service, instance: Instance) -> bool:
+def _loses_check(service: Service, instance: Instance, verdict: dict[str, Any]) -> bool:
     cluster = service.clusters.get(instance.cluster)
-    return not instance.ephemeral and (cluster is None or cluster.health_checker.get("type") != "NONE")
+    type = "TCP" if cluster is None else cluster.health_checker.get("type", "TCP")
+    if instance.ephemeral or type == "NONE":
+        return False
+    return not verdict["mayBeChecked"] or (type != "TCP" and bool(verdict.get("isPortOnly")))

@@ -185,6 +185,7 @@ def cluster_settings(
     heartbeat_ms: int = 50,
     auth: bool = False,
     admin_password: str | None = None,
+    health_checks: bool = False,
 ) -> list[Settings]:
     """Return settings for the nodes of a new cluster on free ports, without data folders."""
     ports = _free_ports(count)
@@ -198,6 +199,7 @@ def cluster_settings(
             heartbeat_ms=heartbeat_ms,
             auth=auth,
             admin_password=admin_password,
+            health_check_networks="" if health_checks else "none",
         )
         for port in ports
     ]

@@ -230,6 +230,30 @@ class LargeList(msgspec.Struct, rename="camel"):
     service = Alias[str]("service_name")
 
 
+class UncheckedInstance(msgspec.Struct, frozen=True, order=True, rename="camel"):
+    """A persistent instance whose health check cannot run, so that it may be dead although it is listed as healthy."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+    ip: str
+    port: int
+    cluster_name: str
+    reason: str
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    service = Alias[str]("service_name")
+
+
+class UncheckedInstances(msgspec.Struct, rename="camel"):
+    """The instances that no member checks."""
+
+    instances: list[UncheckedInstance]
+    is_complete: bool
+    """False: a member has not answered, or has too many to name."""
+
+
 class Attention(msgspec.Struct, rename="camel"):
     """The services that need attention: the worst first, then the newest."""
 

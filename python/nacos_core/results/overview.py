@@ -5,7 +5,7 @@ import msgspec
 from nacos_core.results.access import ClientLogin
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.config import DeliverySummary, StaleClient
-from nacos_core.results.naming import TroubledService
+from nacos_core.results.naming import TroubledService, UncheckedInstance
 
 
 class Overview(msgspec.Struct, rename="camel"):
@@ -25,9 +25,12 @@ class Overview(msgspec.Struct, rename="camel"):
     """Applications that are cut off until they log in again. Only those who may read everything see them."""
     stale_clients: list[StaleClient] = []
     """Applications that lack current contents or lists."""
+    unchecked_instances: list[UncheckedInstance] = []
+    """Persistent instances whose health nobody checks."""
 
     @property
     def is_well(self) -> bool:
         """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
         is_stale = any(each.is_trouble for each in self.stale_clients)
-        return not (is_stale or self.troubles or self.services or self.rejections or self.ended_logins or self.unknown)
+        found = self.troubles, self.services, self.rejections, self.ended_logins, self.unchecked_instances, self.unknown
+        return not (is_stale or any(found))

@@ -1,6 +1,6 @@
 """Protection against server-side request forgery (CWE-918): clients choose the addresses that health checks connect to.
 
-Checks connect only to IP addresses, never to names, and only in networks that the operator has listed. Loopback and
+Checks connect only to IP addresses, never to names, and only in the allowed networks. Loopback and
 link-local addresses need a listed network of their own: ``0.0.0.0/0`` does not include them. Internal services of the
 machine and of its cloud use these addresses.
 """
@@ -14,6 +14,7 @@ Address: TypeAlias = IPv4Address | IPv6Address
 Network: TypeAlias = IPv4Network | IPv6Network
 
 ANY: Final = "any"
+NONE: Final = "none"
 _EVERYTHING: Final = ("0.0.0.0/0", "::/0")
 _GUARDED: Final = tuple(
     (ip_network(network), kind)
@@ -86,11 +87,13 @@ class Networks(msgspec.Struct, frozen=True):
 
 
 def parse_networks(text: str) -> Networks:
-    """Parse a comma-separated list of networks. ``any`` stands for all networks.
+    """Parse a comma-separated list of networks. ``any`` stands for all networks, and ``none`` alone for none.
 
     Raises:
         ValueError: an item is not a network.
     """
+    if text.strip().lower() == NONE:
+        return Networks()
     names = [name.strip() for name in text.split(",") if name.strip()]
     found: list[Network] = []
     for name in names:

@@ -287,7 +287,12 @@ class Cluster(WithBlockingClient):
 
 @contextmanager
 def cluster(
-    count: int = 3, *, auth: bool = False, password: str = PASSWORD, stopped_clock: bool = False
+    count: int = 3,
+    *,
+    auth: bool = False,
+    password: str = PASSWORD,
+    stopped_clock: bool = False,
+    health_checks: bool = False,
 ) -> Iterator[Cluster]:
     """Run a cluster for tests inside the block. Any thread may use it, and its data is in memory.
 
@@ -295,6 +300,7 @@ def cluster(
         auth: require a login.
         password: password of the user ``nacos``.
         stopped_clock: only the methods of the cluster move its time: ``advance``, and those that wait for the members.
+        health_checks: check persistent instances at loopback addresses. Otherwise they keep their registered health.
 
     Raises:
         StartError: there are no free ports.
@@ -305,6 +311,7 @@ def cluster(
             election_timeout_ms=_ELECTION_TIMEOUT_MS,
             auth=auth,
             admin_password=password if auth else None,
+            health_checks=health_checks,
         )
         running = RunningCluster(settings, stopped_clock=stopped_clock)
         try:

@@ -206,6 +206,7 @@ def server(
     auth: bool = False,
     password: str = PASSWORD,
     stopped_clock: bool = False,
+    health_checks: bool = False,
 ) -> Iterator[Server]:
     """Run a server for tests inside the block. It needs no event loop, keeps its data in memory, and leaves nothing.
 
@@ -215,13 +216,20 @@ def server(
         auth: require a login.
         password: password of the user ``nacos``.
         stopped_clock: only ``advance`` moves the time of the server, so nothing expires because a test is slow.
+        health_checks: check persistent instances at loopback addresses. Otherwise they keep their registered health.
 
     Raises:
         SettingsError: an argument is invalid.
         StartError: the port is in use.
     """
     clock = MovableClock(is_stopped=stopped_clock)
-    settings = Settings(port=port, data=None, auth=auth, admin_password=password if auth else None)
+    settings = Settings(
+        port=port,
+        data=None,
+        auth=auth,
+        admin_password=password if auth else None,
+        health_check_networks="" if health_checks else "none",
+    )
     background = Background(partial(open_running_node, settings, read_seeds(seeds or {}), clock), clock=clock)
     try:
         yield Server(background)

@@ -8,6 +8,7 @@ from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.accounts.logins import name_client
 from nacos_core.tools.changes.rows import HEADS, build_row
+from nacos_core.tools.naming.addresses import format_address
 from nacos_core.tools.shared.commands import command
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
 from nacos_core.tools.shared.remote import connected, namespace_option
@@ -15,10 +16,10 @@ from nacos_core.tools.shared.remote import connected, namespace_option
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
     from nacos_core.results.config import StaleClient
-    from nacos_core.results.naming import TroubledService
+    from nacos_core.results.naming import TroubledService, UncheckedInstance
     from nacos_core.tools.shared.printer import Printer
 
-_STALE_COUNT: Final = 20
+_SHOWN_COUNT: Final = 20
 _TIMEOUT_SECONDS: Final = 30.0
 """The server waits for silent members."""
 
@@ -43,6 +44,7 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
     if found.services:
         out.heading("Services in trouble", "red")
         out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, found.services))
+    _print_unchecked(out, found.unchecked_instances)
     if found.rejections:
         out.heading("Rejected configurations: `nacos-core config delivery` says why", "red")
         rows = [
@@ -66,10 +68,26 @@ def _print_stale(out: Printer, clients: list[StaleClient]) -> None:
             out.heading(f"Applications with stale {lacking}", "red")
         else:
             out.heading(f"Applications that may have stale {lacking}")
-        out.table(("APPLICATION", "CLIENT", "VERSION", "NAMESPACE", "LACKS"), map(_describe_stale, same[:_STALE_COUNT]))
-        if len(same) > _STALE_COUNT:
-            out.text(f"and {len(same) - _STALE_COUNT} more, which --json lists")
+        out.table(("APPLICATION", "CLIENT", "VERSION", "NAMESPACE", "LACKS"), map(_describe_stale, same[:_SHOWN_COUNT]))
+        if len(same) > _SHOWN_COUNT:
+            out.text(f"and {len(same) - _SHOWN_COUNT} more, which --json lists")
         out.text(f"Each {text}.")
+
+
+def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
+    if not instances:
+        return
+    out.heading("Persistent instances whose health is not checked", "red")
+    rows = [
+        (_name(it.group_name, it.service_name), it.namespace_id, format_address(it.ip, it.port), it.reason)
+        for it in instances[:_SHOWN_COUNT]
+    ]
+    out.table(("SERVICE", "NAMESPACE", "ADDRESS", "WHY"), rows)
+    if len(instances) > _SHOWN_COUNT:
+        out.text(f"and {len(instances) - _SHOWN_COUNT} more, which --json lists")
+    out.text(
+        "They stay healthy when they die. List their networks in --health-check-networks, or set their check to NONE."
+    )
 
 
 def _describe_stale(it: StaleClient) -> tuple[str, ...]:

@@ -15,13 +15,14 @@ import trio.testing
 from nacos_core import _core
 from nacos_core.errors import NotReady
 from nacos_core.features.naming.health import CheckResult
+from nacos_core.features.naming.reach import choose_reach
 from nacos_core.features.naming.switches import ClusterSwitches, Switches
 from nacos_core.features.naming.tasks import health
 from nacos_core.features.naming.tasks.health import HEALTH_CONNECT_SECONDS, HEALTH_LOOK_SECONDS, HealthChecks
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import read_outcome
-from nacos_core.system.networks import NotAllowed, parse_networks
+from nacos_core.system.networks import NotAllowed
 from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
@@ -68,6 +69,7 @@ class World:
     """A hub with persistent instances, its log, and the health checks."""
 
     def __init__(self, networks: str = "10.0.0.0/8") -> None:
+        """Without networks, it has the defaults of a node on a network."""
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self.machine = make_state_machine(self.hub, lambda: 1)
         self.hosts = Hosts()
@@ -76,7 +78,7 @@ class World:
         self.processed = 0
         self.checks = HealthChecks(
             hub=self.hub,
-            networks=parse_networks(networks),
+            reach=choose_reach(networks, ["0.0.0.0"], has_proxies=False),
             dial=self.hosts.dial,
             run_in_thread=trio.to_thread.run_sync,
             rng=random.Random(1),
@@ -139,6 +141,26 @@ def test_instance_goes_down_and_recovers() -> None:
             await trio.sleep(20)
             assert world.health() == {1: True, 2: True}
             assert (world.proposals, world.processed) == (2, 2)
+
+    run(main)
+
+
+def test_node_on_a_network_only_opens_connections_by_default() -> None:
+    async def main() -> None:
+        world = World("")
+        world.register(1), world.register(2), world.register(3, "192.0.2.1")
+        world.set_checker({"type": "HTTP", "path": "/admin/stop"})
+        world.hosts.answers |= {1: ConnectionRefusedError, 2: b"HTTP/1.1 500 Error\r\n\r\n"}
+        async with world.running():
+            await trio.sleep(30)
+            assert (world.health(), {ip for ip, _ in world.hosts.dialled}) == (
+                {1: False, 2: True, 3: True},
+                {"10.0.0.1"},
+            )
+            assert await world.hosts.theirs.receive_some() == b""
+        reasons = {each.port: each.reason for each in await world.checks.list_unchecked(("", ""))}
+        assert ("only its port" in reasons[2], "only private addresses" in reasons[3]) == (True, True)
+        assert await world.checks.list_unchecked(("", "other")) == []
 
     run(main)
 

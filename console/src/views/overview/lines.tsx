@@ -15,6 +15,7 @@ import { describeReason } from "../timeline/words";
 import { t } from "./texts";
 
 type Config = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number];
+type Unchecked = Data<"/nacos/v3/console/ns/unchecked">["instances"][number];
 type Request = Data<"/nacos/v3/console/review/request/list">["pageItems"][number];
 
 /** A long part must not push the others off the screen. */
@@ -90,6 +91,20 @@ export function ServiceLine({ service, reload }: { service: Troubled; reload: ()
       ]}
       timeMs={service.time}
       action={<DismissButton service={service} onDone={reload} />}
+    />
+  );
+}
+
+export function UncheckedLine({ instance: { namespaceId, groupName, serviceName, ip, port, reason } }: { instance: Unchecked }) {
+  return (
+    <Line
+      name={serviceName}
+      link={href("service", { namespace: namespaceId, group: groupName, name: serviceName })}
+      tag={<span class="tag warn">{ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`}</span>}
+      namespaces={[namespaceId]}
+      group={groupName}
+      facts={[reason]}
+      timeMs={null}
     />
   );
 }

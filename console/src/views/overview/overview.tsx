@@ -9,12 +9,12 @@ import { may, readsAll, session } from "../../session";
 import { useClusterTroubles } from "../../shell/troubles";
 import { ChangeRows } from "../changes/rows";
 import { Connect } from "./connect";
-import { Lines, RejectionLine, RequestLine, RolloutLine, ServiceLine, TroubleLine } from "./lines";
-import { useChanges, useIsUnused, useRejections, useRequests, useServices } from "./parts";
+import { Lines, RejectionLine, RequestLine, RolloutLine, ServiceLine, TroubleLine, UncheckedLine } from "./lines";
+import { useChanges, useIsUnused, useRejections, useRequests, useServices, useUncheckedInstances } from "./parts";
 import { t } from "./texts";
 
 interface Part {
-  name: "cluster" | "services" | "rejections" | "waiting";
+  name: "cluster" | "services" | "instances" | "rejections" | "waiting";
   sources: readonly Loaded<unknown>[];
   lines: readonly ComponentChildren[];
   /** Why lines may be missing, apart from failed requests. */
@@ -24,6 +24,7 @@ interface Part {
 export default function Overview() {
   const troubles = useClusterTroubles();
   const services = useServices();
+  const unchecked = useUncheckedInstances();
   const rejections = useRejections();
   const requests = useRequests();
   const changes = useChanges();
@@ -39,6 +40,12 @@ export default function Overview() {
       sources: [services],
       lines: services.data?.services.map((each) => <ServiceLine service={each} reload={services.reload} />) ?? [],
       gap: services.data && (describeSilent(services.data.missingMembers) || describeRest(services.data.totalCount, services.data.services)),
+    },
+    {
+      name: "instances",
+      sources: [unchecked],
+      lines: unchecked.data?.instances.map((each) => <UncheckedLine instance={each} />) ?? [],
+      gap: unchecked.data && unchecked.data.instances.length > 0 && t("uncheckedRemedy"),
     },
     {
       name: "rejections",

@@ -17,6 +17,10 @@ export function useServices() {
   return useData((signal) => api.get("/nacos/v3/console/ns/attention", {}, signal), [], REFRESH);
 }
 
+export function useUncheckedInstances() {
+  return useData((signal) => api.get("/nacos/v3/console/ns/unchecked", {}, signal), [], REFRESH);
+}
+
 async function loadRejections(signal: AbortSignal) {
   const { items, totalCount, silentMemberCount } = await api.get(DELIVERIES, { namespaceId: ALL_NAMESPACES, behind: true }, signal);
   const rejected = items.filter((each) => each.rejectedCount > 0);

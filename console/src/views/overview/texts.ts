@@ -22,6 +22,7 @@ export const t = textsOf({
   everywhere: ["All namespaces", "所有命名空间"],
   examples: ["Examples", "示例"],
   healthyOf: ["{healthy} of {count} healthy", "{healthy}/{count} 健康"],
+  instances: ["Persistent instances that are not checked", "未做健康检查的持久化实例"],
   latest: ["Latest changes", "最近的变更"],
   missingMembers: ["This may be incomplete: no report from {members}.", "结果可能不完整：未收到 {members} 的数据。"],
   noChanges: ["No recent changes were found.", "没有找到最近的变更。"],
@@ -57,6 +58,10 @@ export const t = textsOf({
   toRenew: ["Outdated", "已过期"],
   toReview: ["Review it", "待您审核"],
   unchecked: ["This could not be checked: {parts}", "无法检查：{parts}"],
+  uncheckedRemedy: [
+    "They stay healthy when they die. List their networks in --health-check-networks, or set the check of their cluster to none.",
+    "这些实例故障后仍显示为健康。请把它们的网段加入 --health-check-networks，或关闭其集群的健康检查。",
+  ],
   waiting: ["Waiting for you", "待您处理"],
   wellForUser: [
     "All is well in what you may read, and nothing waits for you.",

@@ -1,7 +1,9 @@
 /** Whether instances get requests. A healthy instance gets none while it is offline or has the weight 0. */
 
+import { api } from "../../api/client";
+import { useData } from "../../components/data";
 import { t } from "./texts";
-import type { Instance } from "./types";
+import type { Instance, ServiceKey } from "./types";
 
 type State = Pick<Instance, "enabled" | "healthy" | "weight">;
 
@@ -15,12 +17,25 @@ export function countServing(instances: readonly Instance[]): number {
   return serving.filter((each) => !(each.site && each.unreachable)).length || serving.length;
 }
 
-/** The state of an instance: the first reason why it gets no requests, if there is one. */
-export function StateTag({ instance }: { instance: State & Pick<Instance, "metadata" | "unreachable"> }) {
+/** Return a function that tells why the nodes do not check the health of an instance. */
+export function useWhyUnchecked({ namespaceId, groupName, serviceName: name }: ServiceKey, instances: readonly Instance[]) {
+  const count = instances.filter((each) => !each.ephemeral).length;
+  const found = useData(
+    async (signal) => (count ? (await api.get("/nacos/v3/console/ns/unchecked", { namespaceId, name }, signal)).instances : []),
+    [count],
+    { refreshSeconds: 10 },
+  );
+  return ({ ip, port, clusterName }: Instance) =>
+    found.data?.find((each) => each.groupName === groupName && each.ip === ip && each.port === port && each.clusterName === clusterName)?.reason;
+}
+
+/** The state of an instance: the first reason why it gets no requests, if there is one. `whyUnchecked` is the node's reason. */
+export function StateTag({ instance, whyUnchecked }: { instance: State & Pick<Instance, "metadata" | "unreachable">; whyUnchecked?: string | undefined }) {
   if (instance.unreachable) return <span class="tag warn">{t("unreachable")}</span>;
   if (!instance.enabled) return <span class="tag bad">{t(instance.metadata["preserved.drained"] ? "drained" : "off")}</span>;
   if (!instance.healthy) return <span class="tag bad">{t("unhealthy")}</span>;
   if (!isServing(instance)) return <span class="tag bad">{t("weightless")}</span>;
+  if (whyUnchecked) return <span class="tag warn" title={whyUnchecked}>{t("unchecked")}</span>;
   return <span class="tag good">{t("serving")}</span>;
 }
 

@@ -12,7 +12,7 @@ import { Switch } from "../../components/switch";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may } from "../../session";
 import { changeInstances, removeInstances } from "./changes";
-import { isServing, StateTag } from "./health";
+import { isServing, StateTag, useWhyUnchecked } from "./health";
 import { InstancePanel } from "./instance";
 import { metadataLine } from "./metadata";
 import { t } from "./texts";
@@ -58,6 +58,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   }, [known, part, state]);
   const rows = useLocalRows(found, valueOf, `${part}\n${state}\n`);
   const selection = useSelection<Instance>();
+  const whyUnchecked = useWhyUnchecked(serviceKey, instances);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
   const openedInstance = opened ? instances.find((each) => keyOf(each) === opened) : undefined;
   const mayWrite = may("w", "naming");
@@ -91,7 +92,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
       {mayWrite && <SelectionBar serviceKey={serviceKey} selection={selection} change={change} reload={reload} />}
       <Table
         label={t("instances")}
-        columns={columnsOf(hasSites, mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
+        columns={columnsOf(hasSites, whyUnchecked, mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
         rows={rows}
         rowKey={keyOf}
         rowName={addressOf}
@@ -129,7 +130,11 @@ function valueOf(instance: Instance, column: string): string | number {
   return column === "cluster" ? instance.clusterName : placeOf(instance);
 }
 
-function columnsOf(hasSites: boolean, change?: (instance: Instance, enabled: boolean) => void): Column<Instance>[] {
+function columnsOf(
+  hasSites: boolean,
+  whyUnchecked: (instance: Instance) => string | undefined,
+  change?: (instance: Instance, enabled: boolean) => void,
+): Column<Instance>[] {
   const site: Column<Instance> = { name: "site", title: t("site"), width: "minmax(60px, 0.7fr)", cell: (row) => row.site, isSortable: true };
   return [
     { name: "address", title: t("address"), width: "minmax(130px, 1.3fr)", cell: addressOf, isSortable: true },
@@ -146,7 +151,7 @@ function columnsOf(hasSites: boolean, change?: (instance: Instance, enabled: boo
       name: "health",
       title: t("state"),
       width: "104px",
-      cell: (row) => <StateTag instance={row} />,
+      cell: (row) => <StateTag instance={row} whyUnchecked={whyUnchecked(row)} />,
       isSortable: true,
     },
     {

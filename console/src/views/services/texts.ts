@@ -8,8 +8,8 @@ export const t = textsOf({
   application: ["Application", "应用"],
   check: ["Health check", "健康检查"],
   checksHelp: [
-    "Nodes check persistent instances if they are started with --health-check-networks.",
-    "节点以 --health-check-networks 启动时，才会检查持久化实例。",
+    "A node on a network checks only the ports of private addresses, unless it has --health-check-networks.",
+    "未设置 --health-check-networks 时，监听网络的节点只检查私有地址的端口。",
   ],
   clear: ["Clear selection", "取消选择"],
   client: ["Client", "客户端"],
@@ -154,6 +154,7 @@ export const t = textsOf({
   turnOff: ["Take offline", "下线"],
   turnOffAnyway: ["Take offline anyway", "仍然下线"],
   turnOn: ["Bring online", "上线"],
+  unchecked: ["not checked", "未检查"],
   unhealthy: ["Unhealthy", "不健康"],
   unreachable: ["Unreachable", "不可达"],
   unused: ["No instances", "无实例"],

@@ -19,7 +19,7 @@ from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
-    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules
+    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000
@@ -84,6 +84,17 @@ class Services(NamingClient):
         found = []
         for cluster in sorted(known.keys() & (wanted or known)):  # Nacos lists one at a time, and refuses unknown ones
             found += decode(await services.load_cluster(server, self._namespace, key, cluster), list[StoredInstance])
+        return found
+
+    async def unchecked(self, service: str, *, group: str = DEFAULT_GROUP) -> "UncheckedInstances":
+        """Return the persistent instances whose health the server cannot check. Nacos reports none."""
+        from nacos_core.results.naming import UncheckedInstances
+
+        remote = self._session.remote
+        if await remote.admin.identify() != "nacos-core":
+            return UncheckedInstances([], is_complete=True)
+        found = await remote.get(f"{_PATH}/unchecked", UncheckedInstances, namespaceId=self._namespace, name=service)
+        found.instances = [each for each in found.instances if each.group_name == group]
         return found
 
     @submittable

@@ -9,11 +9,11 @@ from nacos_core.client.administration.changes import Changes
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import count_of
 from nacos_core.client.administration.remote import Remote
-from nacos_core.client.errors import AccessDenied, NotFound, NotSupported
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.access import LoginReport
 from nacos_core.results.config import FoundDeliveries
-from nacos_core.results.naming import Attention
+from nacos_core.results.naming import Attention, UncheckedInstances
 from nacos_core.results.overview import Overview
 
 _LATEST_COUNT: Final = 5
@@ -37,6 +37,7 @@ async def collect(remote: Remote, namespace: str) -> Overview:
         for name, add in parts.items():
             tasks.start_soon(run, name, add)
         tasks.start_soon(run, "logins", _add_logins)
+        tasks.start_soon(run, "health checks", _add_unchecked)
     if all(isinstance(errors.get(name), AccessDenied) for name in parts):
         raise errors["services"]
     found.unknown = sorted([*found.unknown, *(f"{name}: {error}" for name, error in errors.items())])
@@ -52,6 +53,16 @@ async def _add_services(remote: Remote, namespace: str, overview: Overview) -> N
         overview.unknown.append(f"services: no answer from {', '.join(found.missing_members)}")
     if rest_count := found.total_count - len(found.services):
         overview.unknown.append(f"services: {rest_count} more are in trouble")
+
+
+async def _add_unchecked(remote: Remote, namespace: str, overview: Overview) -> None:
+    try:
+        found = await remote.get("/nacos/v3/console/ns/unchecked", UncheckedInstances, namespaceId=namespace)
+    except AccessDenied, NotSupported, NoSuchRoute:  # the part for services reports a refusal
+        return
+    overview.unchecked_instances = found.instances
+    if not found.is_complete:
+        overview.unknown.append("health checks: a member has not answered, or has too many unchecked instances to name")
 
 
 async def _add_rejections(remote: Remote, namespace: str, overview: Overview) -> None:

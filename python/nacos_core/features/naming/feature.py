@@ -32,8 +32,10 @@ from nacos_core.features.naming.api import (
     services,
     subscribers,
     targets,
+    unchecked,
 )
 from nacos_core.features.naming.file_reports import FileReports
+from nacos_core.features.naming.reach import Reach, choose_reach
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.conditions import stores_conditions, watch_conditions
 from nacos_core.features.naming.tasks.drain_member import DRAIN
@@ -42,12 +44,14 @@ from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.list_sizes import ListSizes
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
+from nacos_core.features.naming.topics import UNCHECKED
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.system.networks import parse_networks
+from nacos_core.settings import Settings
+from nacos_core.system.hosts import resolve
 
 
 def _allows_pushes(state: StateMachine) -> Callable[[], bool]:
@@ -60,6 +64,12 @@ def _set_admission(context: Context) -> None:
     context.hub.naming.set_admission(context.settings.metadata_max_length, takes_wide)
 
 
+def _find_reach(settings: Settings) -> Reach:
+    listed = settings.health_check_networks
+    own_addresses = [] if listed else [address for _, address in resolve(settings.host)]
+    return choose_reach(listed, own_addresses, has_proxies=bool(settings.trusted_proxies))
+
+
 def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
     host.resources.callback(host.keep(HistoryKeeper(host)).close)
@@ -70,10 +80,10 @@ def _open(host: Host) -> None:
     context.state[VersionState].when_changed(partial(_set_admission, context))
     _set_admission(context)
     context.cluster_query.answer(DRAIN, partial(drain.answer_member, context))
-    if host.settings.health_check_networks:
+    if reach := host.keep(_find_reach(host.settings)):
         checks = HealthChecks(
             hub=host.hub,
-            networks=parse_networks(host.settings.health_check_networks),
+            reach=reach,
             dial=host.dial or dial_tcp,
             run_in_thread=host.run_in_thread,
             rng=random.Random(host.random_bytes(8)),
@@ -82,7 +92,7 @@ def _open(host: Host) -> None:
             process_events=host.process_events,
             supervisor=host.supervisor,
         )
-        host.keep(checks)
+        context.cluster_query.answer(UNCHECKED, host.keep(checks).list_unchecked)
 
 
 async def _start(host: Host) -> None:
@@ -113,7 +123,7 @@ async def _start(host: Host) -> None:
         process_events=host.process_events,
     )
     host.keep_running("metadata expiry", expiry)
-    if host.settings.health_check_networks:
+    if context.own(Reach):
         host.keep_running("health checks", context.own(HealthChecks).run)
 
 
@@ -127,7 +137,7 @@ def _measure(context: Context) -> Iterator[Family]:
         counts = Counter(each.state for each in context.state[conditions.Conditions].stored.values())
         samples = [({"state": str(state)}, float(counts[state])) for state in conditions.TROUBLES]
         yield Family("services_in_trouble", "gauge", "Services of the cluster in trouble. Labels: state.", samples)
-    if context.settings.health_check_networks:
+    if context.own(Reach):
         health = context.own(HealthChecks)
         yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)
         yield single("health_checks_total", "counter", "Health checks since the start.", health.checks_count)
@@ -161,6 +171,7 @@ FEATURE: Final = Feature(
         callers,
         nearest,
         admission,
+        unchecked,
     ],
     open=_open,
     start=_start,

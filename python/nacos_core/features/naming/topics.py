@@ -1,4 +1,4 @@
-"""The questions to members about the history of instances. ``tasks/history.py`` answers them."""
+"""The questions to members about instances. ``tasks/history.py`` answers those about their history."""
 
 from typing import Final, NamedTuple, TypeAlias
 
@@ -7,7 +7,7 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import KEY_TYPE, json_topic
 from nacos_core.features.naming.history import DeparturesQuestion, EventsQuestion, Part
-from nacos_core.results.naming import CallerKind
+from nacos_core.results.naming import CallerKind, UncheckedInstance
 
 Activity: TypeAlias = tuple[Key, int, dict[str, int]]
 """A service, the time of its last event, and the time of its last departure for each reason."""
@@ -57,6 +57,10 @@ EVENTS_OF_SERVICES: Final = json_topic("service-events", list[Key], list[Part])
 SERVICES_AT: Final = json_topic("services-at", Address, list[Key])
 NEIGHBOURS: Final = json_topic("neighbours", KEY_TYPE, NeighboursAnswer)
 SERVICE_CONFIGS: Final = json_topic("service-configs", ConfigsQuestion, list[Key])
+UNCHECKED: Final = json_topic("unchecked-instances", tuple[str, str], list[UncheckedInstance])
+"""Asks for a namespace and the name of a service; empty: any."""
+UNCHECKED_COUNT_MAX: Final = 500
+"""Instances in the answer of one member."""
 SUBSCRIBED_SERVICES: Final = json_topic("subscribed-services", list[Key], list[Key])
 """Asks which of some services have subscribers."""
 SUBSCRIBER_SERVICES: Final = json_topic("subscriber-services", KEY_TYPE, list[tuple[str, Key]])

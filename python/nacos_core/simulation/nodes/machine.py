@@ -231,7 +231,7 @@ class Machine:
             config_quota=self._profile.has_quotas,
             snapshot_log_bytes=self._profile.snapshot_log_bytes,
             trailing_entries_count=self._profile.trailing_entries_count,
-            **{"cluster_secret": SECRET, **self._profile.settings, **self.settings},
+            **{"cluster_secret": SECRET, "health_check_networks": "none", **self._profile.settings, **self.settings},
         )
 
     def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:

@@ -48,6 +48,7 @@ def _parser_of(name: str) -> Callable[[str], Any]:
 @flag("--watch", help="update them when files in the folder are saved or deleted")
 @option("--auth", type=click.Choice(["on", "off"]), default="off", help=_AUTH_HELP)
 @flag("--stopped-clock", help="let time pass only through POST /dev/advance")
+@flag("--health-checks", help="check persistent instances at loopback addresses")
 @option("--address-file", metavar="FILE", type=kinds.PATH, help="write host:port to it as soon as the node is ready")
 @flag("--exit-with-parent", help="stop as soon as the parent process ends or closes the standard input")
 @option("--log-level", type=click.Choice(settings.LOG_LEVELS), default="warning", help="minimum level (warning)")

@@ -22,6 +22,7 @@ class Options(NamedTuple):
     watch: bool
     auth: str
     stopped_clock: bool
+    health_checks: bool
     address_file: Path | None
     log_level: str
 

@@ -80,6 +80,7 @@ async def _serve_until_cancelled(args: "Options", clock: MovableClock) -> None:
         data=None,
         auth=args.auth == "on",
         admin_password=os.environ.get("NACOS_CORE_ADMIN_PASSWORD") or PASSWORD,
+        health_check_networks="" if args.health_checks else "none",
     )
     with _address_file(args.address_file) as write_address:
         folder = None if args.seed is None else SeedFolder(args.seed)

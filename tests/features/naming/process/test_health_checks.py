@@ -6,21 +6,28 @@ import http.server
 import json
 import re
 import socket
+import subprocess
 import threading
 import time
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support import stopped
 from support.cluster_process import ClusterProcess
+from support.commands import Commands
+from support.node_process import COMMAND, NodeProcess
+from support.offline.sitecustomize import NETWORKS
+from support.own_network import own_network
 from support.patience import PATIENCE_S
+from support.tools import need
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.node_process import NodeProcess, StartNode
+    from support.node_process import StartNode
 
 INSTANCE = "/nacos/v1/ns/instance"
 ADMIN = "/nacos/v3/admin"
@@ -122,13 +129,58 @@ def test_http_check_follows_the_response_status(start_node: StartNode) -> None:
 
 
 @pytest.mark.thorough
-def test_health_checks_are_off_by_default(start_node: StartNode) -> None:
-    node = start_node()
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        listener.settimeout(9)
-        register(node, listener.getsockname()[1])
-        with pytest.raises(TimeoutError):
-            listener.accept()
+def test_node_on_loopback_checks_loopback_and_names_the_rest(tmp_path: Path) -> None:
+    node = NodeProcess(tmp_path)
+    node.has_default_checks = True
+    with node, socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as dead:
+        dead.bind(("127.0.0.1", 0))
+        ports = {each.getsockname()[1]: each is listener for each in (listener, dead)}
+        register(node, 80, "10.0.0.7", "far")
+        for port in ports:
+            register(node, port)
+        until(lambda: health(node) == ports)
+        commands = Commands(f"http://{node.address}")
+        status = commands.run("status")
+        assert status.code == 1
+        assert re.search(r"far +public +10.0.0.7:80 +a node on loopback checks only loopback addresses", status.out)
+
+
+@pytest.mark.external
+@pytest.mark.thorough
+def test_node_on_a_network_checks_only_private_addresses(tmp_path: Path) -> None:
+    need("ip")
+    with own_network():
+        for words in ("link set lo up", "address add 10.99.0.1/24 dev lo"):
+            subprocess.run(["ip", *words.split()], check=True)
+        options = "--host", "0.0.0.0", "--insecure"
+        node = NodeProcess(tmp_path, *options, environment={NETWORKS: "10.99.0.0/24"}, command=COMMAND)
+        node.has_default_checks = True
+        with node, socket.create_server(("127.0.0.1", 0)) as local, socket.create_server(("10.99.0.1", 0)) as private:
+            others = ("127.0.0.1", "::ffff:127.0.0.1", "localhost")
+            for ip in others:
+                register(node, local.getsockname()[1], ip, "local")
+            ports = {private.getsockname()[1]: True, 1: False}
+            for port in ports:
+                register(node, port, "10.99.0.1")
+            until(lambda: health(node) == ports)
+            private.settimeout(PATIENCE_S)
+            for _ in range(4):  # by then, the first checks of all instances are due
+                with private.accept()[0] as checked:
+                    assert checked.recv(1) == b""
+            local.setblocking(False)
+            with pytest.raises(BlockingIOError):
+                local.accept()
+            assert {each["ip"] for each in get(node, f"{ADMIN}/ns/unchecked")["instances"]} == set(others)
+
+
+def test_servers_for_tests_check_only_if_asked() -> None:
+    for is_asked in (False, True):
+        with stopped.server(health_checks=is_asked) as server, socket.socket() as dead:
+            dead.bind(("127.0.0.1", 0))
+            register(server, dead.getsockname()[1])
+            for _ in range(10):
+                server.advance(seconds=2)
+            until(lambda server=server, is_asked=is_asked: list(health(server).values()) == [not is_asked])
 
 
 def test_all_nodes_show_the_clients_of_the_cluster(cluster: ClusterProcess) -> None:

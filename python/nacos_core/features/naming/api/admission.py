@@ -8,10 +8,11 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.naming.api.parameters import SERVICE
+from nacos_core.features.naming.reach import Reach
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Parameters, json_text
-from nacos_core.system.networks import NotAllowed, parse_networks
+from nacos_core.system.networks import NotAllowed
 
 _COUNT_MAX: Final = 20
 _read_list: Final = msgspec.json.Decoder(Annotated[list[dict[str, object]], msgspec.Meta(max_length=_COUNT_MAX)]).decode
@@ -24,6 +25,8 @@ class InstanceVerdict(msgspec.Struct, rename="camel"):
     """Empty: its registration is accepted."""
     may_be_checked: bool
     """Health checks may connect to its address."""
+    is_port_only: bool
+    """They would only open a connection, also in place of an HTTP or MySQL check."""
 
 
 class CheckedInstances(Parameters):
@@ -38,10 +41,12 @@ def check_instances(call: Call, asked: CheckedInstances) -> list[InstanceVerdict
         instances = _read_list(asked.instances or "[]")
     except DECODING_ERRORS as error:
         raise InvalidParameter(f"Param 'instances' is illegal: {error}") from None
-    networks = parse_networks(call.context.settings.health_check_networks)
+    reach = call.context.own(Reach)
     return [
         InstanceVerdict(
-            _find_refusal(call, asked.key, each), not isinstance(networks.find(str(each.get("ip"))), NotAllowed)
+            _find_refusal(call, asked.key, each),
+            not isinstance(reach.find(str(each.get("ip"))), NotAllowed),
+            not reach.sends_data,
         )
         for each in instances
     ]

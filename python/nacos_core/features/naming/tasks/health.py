@@ -17,14 +17,18 @@ from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.features.naming.health import (
     CheckResult,
     HealthSchedule,
+    Target,
     Watched,
     http_request,
     http_verdict,
     read_targets,
 )
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
+from nacos_core.features.naming.reach import Reach
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
-from nacos_core.system.networks import Networks, NotAllowed
+from nacos_core.features.naming.topics import UNCHECKED_COUNT_MAX
+from nacos_core.results.naming import UncheckedInstance
+from nacos_core.system.networks import NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
 
 if TYPE_CHECKING:
@@ -54,7 +58,6 @@ class HealthChecks:
     """Health checks of one node.
 
     Args:
-        networks: networks that checks may connect to.
         switches: returns the current switches.
         run_in_thread: runs blocking calls.
         process_events: called after a change was proposed.
@@ -64,7 +67,7 @@ class HealthChecks:
         self,
         *,
         hub: "Hub",
-        networks: Networks,
+        reach: Reach,
         dial: "Dial",
         run_in_thread: "ThreadRunner",
         rng: random.Random,
@@ -75,7 +78,7 @@ class HealthChecks:
     ) -> None:
         self._supervisor = supervisor
         self._hub = hub
-        self._networks = networks
+        self._reach = reach
         self._dial = dial
         self._run_in_thread = run_in_thread
         self._switches = switches
@@ -122,7 +125,9 @@ class HealthChecks:
 
     async def _check(self, watched: Watched) -> None:
         try:
-            address, switches = self._find_address(watched), self._switches()
+            address, switches = self._find_address(watched.target), self._switches()
+            if isinstance(address, NotAllowed):
+                self._log_once(watched, address.reason)
             if isinstance(address, NotAllowed) or not switches.health_check_enabled:
                 self._schedule.reschedule(watched, trio.current_time())
                 return
@@ -142,16 +147,33 @@ class HealthChecks:
             self._slots.release()
             self._updated.set()
 
-    def _find_address(self, watched: Watched) -> "Address | NotAllowed":
-        found = self._networks.find(watched.target.ip)
-        if watched.target.health_checker.type == "MYSQL" and not is_available():
-            found = NotAllowed("pymysql is not installed: install nacos-core[mysql]")
-        if isinstance(found, NotAllowed):
-            self._log_once(watched, found.reason)
-        return found
+    async def list_unchecked(self, question: tuple[str, str]) -> list[UncheckedInstance]:
+        """Answer ``UNCHECKED``. It scans anew, so that it also has the instances of the last seconds."""
+        (namespace, name), found = question, list[UncheckedInstance]()
+        place = 0 if self._switches().health_check_enabled else None
+        while place is not None and len(found) < UNCHECKED_COUNT_MAX:
+            targets, place = self._hub.naming.checked_instances(place, HEALTH_LOOK_COUNT)
+            for each in read_targets(targets):
+                is_wanted = namespace in ("", each.namespace_id) and name in ("", each.service_name)
+                if is_wanted and (reason := self._explain_unchecked(each)):
+                    found.append(UncheckedInstance(*each.key, reason))
+            await trio.lowlevel.checkpoint()
+        return found[:UNCHECKED_COUNT_MAX]
+
+    def _explain_unchecked(self, target: Target) -> str:
+        if isinstance(found := self._find_address(target), NotAllowed):
+            return found.reason
+        type = target.health_checker.type
+        is_limited = self._reach.limit(target.health_checker).type != type
+        return f"only its port is checked, because {type} checks need a listed network" if is_limited else ""
+
+    def _find_address(self, target: Target) -> "Address | NotAllowed":
+        if self._reach.limit(target.health_checker).type == "MYSQL" and not is_available():
+            return NotAllowed("pymysql is not installed: install nacos-core[mysql]")
+        return self._reach.find(target.ip)
 
     async def _run_check(self, watched: Watched, address: "Address") -> CheckResult | NotAllowed:
-        checker, port = watched.target.health_checker, watched.target.check_port
+        checker, port = self._reach.limit(watched.target.health_checker), watched.target.check_port
         if port == 0:
             return CheckResult.FAILED_DEFINITELY
         if checker.type == "MYSQL":
