@@ -53,7 +53,9 @@ def test_callers_on_all_members_acknowledge(command_of: Callable[[ClientKind], l
             caller.subscribe("orders")
         wait_until(lambda: list_ports() == [[7001, 7002]] * 3, PATIENCE_S, "all callers have both instances")
         commands = Commands(f"http://{cluster.nodes[1].address}", "--group", GROUP)
-        assert "acknowledged it: 3" in commands.ok("naming", "drain", "orders", f"{drained['ip']}:7001")
+        assert "acknowledged it: 3" in commands.ok(
+            "naming", "drain", "orders", f"{drained['ip']}:7001", "--wait-for-caches", "0"
+        )
         assert list_ports() == [[7002]] * 3
 
         before = list_owners()

@@ -14,7 +14,7 @@ from nacos_core.client.naming import NamingClient
 from nacos_core.client.spelling import option
 from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
-from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT
+from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
 
@@ -173,13 +173,13 @@ class Services(NamingClient):
         group: str | None = None,
         namespace: str | None = None,
         timeout_seconds: float = TIMEOUT_SECONDS_DEFAULT,
-        cache_seconds: float = 0.0,
+        cache_seconds: float | None = None,
     ) -> "DrainReport":
         """Take an address offline, and return once all subscribers have acknowledged a list without it.
 
         Args:
             service, group, namespace: None for all. A service is by default in the namespace of the client.
-            cache_seconds: then also wait this long for the caches of callers.
+            cache_seconds: then also wait this long for the caches of callers. None: 35 if a Java client subscribes.
 
         Raises:
             DrainUnconfirmed: it is not known to be safe to stop the process.
@@ -189,9 +189,12 @@ class Services(NamingClient):
         from nacos_core.results.naming import DrainReport
 
         query = self._name_address(ip, port, service, group, namespace)
-        query |= {"timeoutSeconds": str(timeout_seconds), "cacheSeconds": str(cache_seconds)}
+        query["timeoutSeconds"] = str(timeout_seconds)
+        if cache_seconds is not None:
+            query["cacheSeconds"] = str(cache_seconds)
+        longest_seconds = timeout_seconds + (JAVA_CACHE_SECONDS if cache_seconds is None else cache_seconds)
         try:
-            found = await self._send_drain("POST", query, timeout_seconds + cache_seconds)
+            found = await self._send_drain("POST", query, longest_seconds)
         except ServerRefused as error:
             if not isinstance(error.data, dict):
                 raise

@@ -20,6 +20,7 @@ _PROBE_SECONDS: Final = 1.0
 _STARTING_PROBE_SECONDS: Final = 0.2
 _MISSES_COUNT_MAX: Final = 2
 _SILENCE_SECONDS: Final = 10.0
+_CACHE_SECONDS: Final = 5.0
 _RETRY_SECONDS: Final = 5.0
 _LOOPBACK: Final = "127.0.0.1"
 
@@ -38,7 +39,8 @@ class Registration:
     cluster: str
     weight: float
     metadata: Sequence[tuple[str, str]]
-    cache_seconds: float
+    cache_seconds: float | None
+    """None: the server waits for the caches that it knows of, and this process for the others."""
 
     def __post_init__(self) -> None:
         hosts = [each.host for each in parse_servers(self.server.server)]
@@ -93,7 +95,9 @@ class Registration:
         except NacosCoreError as error:
             self.out.note(f"leaving {self.service} without the confirmation of its callers: {error}")
             await self._deregister(ip)
-            await anyio.sleep(self.cache_seconds)
+            await anyio.sleep(self.cache_seconds or 0)
+        if self.cache_seconds is None:
+            await anyio.sleep(_CACHE_SECONDS)
 
     async def _wait_for_port(self) -> str:
         while True:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
     from nacos_core.tools.shared.remote import ServerOptions
 
-_CACHES_HELP: Final = "after the drain, wait this long for callers (5s); Spring's load balancer needs 35s"
+_CACHES_HELP: Final = "after the drain, wait this long for callers (5s, and 35s more if Java subscribes)"
 _EPILOG: Final = "The exit code is that of the process, 128 plus its signal, or 126 or 127 if it cannot be started."
 _of_instance: Final = partial(option, section="registration")
 
@@ -68,7 +68,6 @@ def _end_by_interrupt() -> None:
     "cache_seconds",
     metavar="TIME",
     type=kinds.seconds(0, WAIT_SECONDS_MAX),
-    default=5.0,
     help=_CACHES_HELP,
 )
 @as_application

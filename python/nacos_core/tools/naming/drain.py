@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from nacos_core.results.naming import WaitingSubscriber
     from nacos_core.tools.shared.printer import Printer
 
-_CACHES_HELP: Final = "then also wait this long for the caches of callers; Spring's load balancer needs 35"
+_CACHES_HELP: Final = "then also wait this long for the caches of callers (35s if Java subscribes, for Spring; or 0)"
 
 
 @command("drain")
@@ -33,7 +33,6 @@ _CACHES_HELP: Final = "then also wait this long for the caches of callers; Sprin
     "caches",
     metavar="TIME",
     type=kinds.seconds(0, WAIT_SECONDS_MAX),
-    default="0",
     help=_CACHES_HELP,
 )
 @flag("--undo", help="bring a drained instance online again")
@@ -44,7 +43,7 @@ def drain(
     out: Printer,
     client: BlockingClient,
     address: str | None,
-    caches: float,
+    caches: float | None,
     undo: bool,
     yes: bool,
     timeout: float,

@@ -36,9 +36,9 @@ class Site:
         self.clients: list[GrpcConnection] = []
         self.elapsed_s = 0.0
 
-    def connect(self, application: str = "shop") -> GrpcConnection:
+    def connect(self, application: str = "shop", **setup: Any) -> GrpcConnection:
         client = self._stack.enter_context(GrpcConnection(self.node.grpc_port))
-        client.set_up(labels={"AppName": application})
+        client.set_up(labels={"AppName": application}, **setup)
         self.clients.append(client)
         return client
 
@@ -122,17 +122,27 @@ def test_silent_subscriber_is_named_unless_its_filter_excludes_the_instance(site
     assert (report["acknowledgedCount"], waiting(report), site.listed()) == (1, [("silent", "connected")], [])
 
 
-def test_spring_subscriber_is_named_by_its_service_and_its_cache_is_mentioned(site: Site) -> None:
+def test_spring_subscriber_is_named_by_its_service(site: Site) -> None:
     site.register(), site.register(81)
     with GrpcConnection(site.node.grpc_port) as spring:
         spring.set_up(version="Nacos-Java-Client:v3.1.0")
         spring.acknowledges = False
         spring.call("InstanceRequest", phrases.register("gateway", 90))
         spring.call("SubscribeServiceRequest", phrases.subscribe("orders"))
-        report = site.send(status=409, timeoutSeconds=1)
+        report = site.send(status=409, timeoutSeconds=1, cacheSeconds=0)
         assert [each["service"][2] for each in report["waiting"]] == ["gateway"]
-        assert ["--wait-for-caches" in each for each in report["warnings"]] == [True]
-        assert site.send(status=409, timeoutSeconds=1, cacheSeconds=1)["warnings"] == []
+
+
+def test_drain_waits_for_the_cache_of_spring_if_java_subscribes(site: Site) -> None:
+    site.register(), site.register(81), site.subscribe()
+    site.send()
+    assert site.elapsed_s < 5
+    spring = site.connect(version="Nacos-Java-Client:v3.1.0")
+    spring.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+    site.send(cacheSeconds=0)
+    assert site.elapsed_s < 10
+    site.elapsed_s = 0
+    assert (site.send()["warnings"], 35 < site.elapsed_s < 40) == ([], True)
 
 
 def test_acknowledgement_of_an_older_list_does_not_count(site: Site) -> None:

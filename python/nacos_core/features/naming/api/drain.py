@@ -55,22 +55,23 @@ class DrainedAddress(Parameters):
 
 class TimedDrain(DrainedAddress):
     timeout_seconds: float | None = number("timeoutSeconds", "Time for the acknowledgements, up to 600 (default: 15).")
-    cache_seconds: float | None = number("cacheSeconds", "Further wait for the caches of callers, up to 600.")
+    cache_seconds: float | None = number(
+        "cacheSeconds", "Further wait for the caches of callers, up to 600 (default: 35 if Java subscribes, or 0)."
+    )
 
 
 @endpoint(POST(*_PATHS), access="permission", response=DrainReport, statuses=(404, 409))
 def drain_instance(call: Call, asked: TimedDrain) -> Deferred:
     """Take an address offline, and answer with 200 once all subscribers have acknowledged a list without it."""
     timeout_seconds = TIMEOUT_SECONDS_DEFAULT if asked.timeout_seconds is None else asked.timeout_seconds
-    cache_seconds = asked.cache_seconds or 0
-    for name, seconds in (("timeoutSeconds", timeout_seconds), ("cacheSeconds", cache_seconds)):
+    for name, seconds in (("timeoutSeconds", timeout_seconds), ("cacheSeconds", asked.cache_seconds or 0)):
         if not 0 <= seconds <= WAIT_SECONDS_MAX:
             raise RequestError(
                 400, VALIDATION, f"Param '{name}' must be from 0 to {WAIT_SECONDS_MAX}, got {seconds:g}."
             )
 
     async def run_one(drain: Drain) -> DrainReport:
-        report = await drain.run(timeout_seconds, cache_seconds)
+        report = await drain.run(timeout_seconds, asked.cache_seconds)
         if _lacks_login(call) or not may_read_services(call, *drain.service):
             report.waiting = []
         return report

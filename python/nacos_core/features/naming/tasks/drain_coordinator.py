@@ -9,7 +9,7 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
+from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, NAMED_COUNT_MAX
 from nacos_core.features.naming.commands import RegisterPersistent
 from nacos_core.features.naming.tasks.drain_files import add_files
 from nacos_core.features.naming.tasks.drain_member import DRAIN, Answer, Question, drains_of, identify
@@ -27,10 +27,6 @@ _UNDO_SECONDS: Final = 5.0
 _EMPTY_LIST: Final = (
     "some subscribers now have no instance to call; clients with push-empty protection ignore such a list and keep "
     "calling this one"
-)
-_CACHES: Final = (
-    "Java clients subscribe, and Spring's load balancer keeps calling the instance for up to 35 s by default: wait for "
-    "it with --wait-for-caches (cacheSeconds)"
 )
 _POLLS: Final = (
     "a client without a subscription has lately read the list: wait for its next poll with --wait-for-caches"
@@ -59,28 +55,32 @@ class Drain:
         """By the address of the member, like ``_missing``."""
         self._missing: dict[str, str] = {}
         self._vacated: list[str] = []
+        self._has_java = False
 
-    async def run(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
-        """Take the instance offline, wait until all subscribers have acknowledged that, then wait for their caches."""
+    async def run(self, timeout_seconds: float, cache_seconds: float | None) -> DrainReport:
+        """Take the instance offline, wait until all subscribers have acknowledged that, then wait for their caches.
+
+        Args:
+            cache_seconds: None: the time of Spring's cache if a Java client subscribes, otherwise 0.
+        """
         drains = drains_of(self._context)
         drains.coordinated[self._question.drain] = self._question
         try:
             report = await self._wait(timeout_seconds, cache_seconds)
         finally:
             drains.coordinated.pop(self._question.drain, None)
-        if not cache_seconds and any(each.has_java for each in self._answers.values()):
-            report.warnings.append(_CACHES)
-        if not cache_seconds and any(each.has_polls for each in self._answers.values()):
+        if cache_seconds is None and not self._has_java and any(each.has_polls for each in self._answers.values()):
             report.warnings.append(_POLLS)
         return report
 
-    async def _wait(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
+    async def _wait(self, timeout_seconds: float, given_seconds: float | None) -> DrainReport:
         """After a timeout this still waits for the caches: a hook stops the process whatever the answer is."""
         question, started_at = self._question, trio.current_time()
         await self._begin("instance.drain")
         report, safe_at = self._summarize(), inf
         while True:
             now = trio.current_time()
+            cache_seconds = JAVA_CACHE_SECONDS * self._has_java if given_seconds is None else given_seconds
             safe_at = inf if report.problems else min(safe_at, now + cache_seconds)
             if now >= safe_at:
                 return report
@@ -146,6 +146,7 @@ class Drain:
                 question.round += 1
         answers = await context.cluster_query.ask_all(DRAIN, question)
         self._answers, self._missing, self._vacated = answers.by_address, {}, []
+        self._has_java |= any(each.has_java for each in self._answers.values())
         for node_id, address in answers.addresses.items():
             if node_id in answers.by_id:
                 continue
