@@ -12,13 +12,14 @@ import zipfile
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
+import anyio
 import httpx
 import pytest
 from anyio.from_thread import start_blocking_portal
 
 from migration.test_migrate import Node, _own_state, counts, fill, new, node, old, other_server, server  # noqa: F401
 from migration.test_migrate_dumps import HASH
-from nacos_core.client.any_server.server import open_server
+from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.servers import parse_servers
@@ -241,11 +242,22 @@ def test_namespace_that_nacos_does_not_list_is_copied(
     assert contents(node, "dev") == {"a": "text"}, "a run that does not see the namespace removes nothing in it"
 
 
-@pytest.mark.thorough
-def test_unlisted_configurations_of_a_node_fail_the_run(node: Node, old: Side) -> None:
+def test_namespace_of_a_node_that_was_never_created_is_copied(node: Node, old: Side) -> None:
     node.post("cs/config", namespaceId="dev", groupName="G", dataId="a", content="text")
-    node.post("cs/config", groupName="G", dataId="a", content="text")
-    assert list(refused(node.migrate(node.url, server=old.url, code=1), "namespaces")) == ["1 configurations"]
+    for _ in range(2):
+        node.migrate(node.url, server=old.url)
+        assert old.find("cs/config", namespaceId="dev", groupName="G", dataId="a")["content"] == "text"
+
+
+@pytest.mark.parametrize(("version", "name"), [(1, "tenant"), (3, "namespaceId")])
+def test_nacos_is_searched_with_a_pattern_for_the_namespace(version: int, name: str) -> None:
+    class Admin:
+        async def request(self, method: str, path: str, query: dict[str, str]) -> Any:
+            assert (query["search"], query[name]) == ("blur", "*")
+            items = [{"id": number, name: each} for number, each in enumerate(("", "dev", "dev"))]
+            return {"pageItems": items, "totalCount": 3, "pagesAvailable": 1}
+
+    assert anyio.run(AnyServer(Admin(), version).list_used_namespaces) == {"public", "dev"}
 
 
 @pytest.mark.thorough

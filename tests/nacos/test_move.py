@@ -20,6 +20,7 @@ import pytest
 
 import nacos_core.testing
 from nacos_core import cli
+from nacos_core.client.any_server.server import AnyServer
 from nacos_core.migration.follow import Follower
 from support import stopped
 from support.cluster_process import ClusterProcess
@@ -233,7 +234,15 @@ def servers() -> Iterator[Callable[[bool], nacos_core.testing.Server]]:
 
 
 @pytest.mark.sweep(1)
-def test_move_and_way_back(nacos: Nacos, servers: Callable[[bool], nacos_core.testing.Server]) -> None:
+def test_move_and_way_back(
+    nacos: Nacos, servers: Callable[[bool], nacos_core.testing.Server], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def search_only_nodes(server: AnyServer) -> set[str]:
+        return await list_used(server) if server.is_own else set()
+
+    list_used = AnyServer.list_used_namespaces
+    if not nacos.is_real:  # no recording has this search yet
+        monkeypatch.setattr(AnyServer, "list_used_namespaces", search_only_nodes)
     url = servers(bool(nacos.password)).url
     play(Terminal(nacos, url.removeprefix("http://")), url)
 

@@ -151,6 +151,12 @@ def treat_as_nacos(monkeypatch: pytest.MonkeyPatch, url: str, version: int = 3, 
         """Leave out the empty tenant of version 1, for which a node returns the quota of the cluster."""
         return await load_quotas(server, [each for each in namespaces if server.version == 3 or each != "public"])
 
+    async def search_as_node(server: servers.AnyServer) -> set[str]:
+        """A node takes no pattern for a namespace on the routes of Nacos."""
+        return await list_used(await probe(server.admin))
+
+    list_used = servers.AnyServer.list_used_namespaces
+    monkeypatch.setattr(servers.AnyServer, "list_used_namespaces", search_as_node)
     monkeypatch.setattr(servers, "_probe", disguise)
     monkeypatch.setattr(resources._Nacos, "_list", list_without_neutral_agents)
     monkeypatch.setattr(configs, "load_quotas", load_without_cluster)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from nacos_core.migration.state import State
 
 _UNLISTED_NOTE: Final = (
-    "servers do not list namespaces that clients use without creating them: copy those with --namespace ID"
+    "a namespace that was never created and has no configuration cannot be found: copy it with --namespace ID"
 )
 _EPHEMERAL_NOTE: Final = "ephemeral instances are not copied: applications register them when they start (or --follow)"
 _TENANT_NOTE: Final = (
@@ -101,8 +101,8 @@ class Migration:
         listed = await self._source.namespaces()
         if not self._wanted:
             if isinstance(self._source, RunningServer):
-                await self._name_unlisted(self._source.server)
-            return listed
+                self._unlisted = await self._find_unlisted(self._source.server, {each.id for each in listed})
+            return [*listed, *(Namespace(id, id) for id in sorted(self._unlisted))]
         found = [each for each in listed if each.id in self._wanted]
         for id in sorted(self._wanted - {each.id for each in found}):
             try:
@@ -124,11 +124,14 @@ class Migration:
             return True
         return any(not isinstance(each, Remark) for each in await self._source.resources(namespace))
 
-    async def _name_unlisted(self, server: "AnyServer") -> None:
-        if count := await server.count_unlisted():
-            reason = "their namespaces were never created: create them on the source, or name them with --namespace"
-            self._report.add("namespaces", "refused", f"{count} configurations", reason)
+    async def _find_unlisted(self, server: "AnyServer", listed: set[str]) -> set[str]:
         self._report.note(_UNLISTED_NOTE)
+        try:
+            return await server.list_used_namespaces() - listed
+        except ServerRefused as error:
+            reason = f"the search for them has failed: {error}. Name the namespaces with --namespace"
+            self._report.add("namespaces", "refused", "those that were never created", reason)
+            return set()
 
     async def _add_remarks(self) -> None:
         for kind, name, reason, namespace, _ in await self._source.remarks():

@@ -102,6 +102,18 @@ class AnyServer:
                 return str(overview["clusterId"])
         return ""
 
+    async def list_used_namespaces(self) -> set[str]:
+        """Return the namespaces that have configurations. Clients can publish to one that nobody has created."""
+        if self.is_own:
+            path, query = "/nacos/v3/console/cs/config/search", {"namespaceId": "*"}
+        else:  # a search with "blur" takes the namespace as a pattern
+            path = "/nacos/v3/admin/cs/config/list" if self.version == 3 else "/nacos/v1/cs/configs"
+            query = {"search": "blur", "dataId": ""} | self.place("*", "")
+        found = set[str]()
+        async for items in self.pages(path, query):
+            found.update(namespace_of(each.get("namespaceId") or each.get("tenant")) for each in items)
+        return found
+
     async def count_unlisted(self) -> int | None:
         """Return the number of configurations in namespaces that were never created; None if it is not known."""
         if self.is_own:
