@@ -153,7 +153,8 @@ def find_ip(hosts: Sequence[str], servers: Sequence[str]) -> str:
     routes = [ip for server in servers for ip in _find_routes(server, socket.AF_UNSPEC)]
     if bound.is_loopback:
         if not is_local(servers):
-            _logger.warning("the application listens only on %s, so other machines cannot call it", bound)
+            remedy = f"listen on 0.0.0.0, or give ip={str(bound)!r} or NACOS_CORE_INSTANCE_IP if all callers run here"
+            raise SettingsError(f"the application listens only on {bound}, which other machines cannot call: {remedy}")
         return str(bound)
     for ip in routes:
         if not _is_loopback(ip) and ipaddress.ip_address(ip).version == bound.version:

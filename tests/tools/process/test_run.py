@@ -2,6 +2,7 @@
 
 import re
 import signal
+import socket
 import sys
 
 import pytest
@@ -59,6 +60,13 @@ def test_refused_variables_are_named_together_and_harmless_ones_pass(agents):
     assert agents.run("run", "--env", "a.env", "printenv", "ENV").stdout == "production\n"
     refused = agents.run("run", "--env", "a.env", "--env", "b.env", "--env", "c.env", "true")
     assert re.findall(r"--allow (\w+)", refused.stderr) == ["ENV", "PYTHONPATH", "LESSOPEN"]
+
+
+def test_nothing_starts_or_registers_if_another_process_has_the_port(agents):
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        refused = agents.run("run", "--register", f"shop:{other.getsockname()[1]}", "--", "echo", "started")
+    assert (refused.returncode != 0, refused.stdout, "another process answers" in refused.stderr) == (True, "", True)
+    assert not agents.server.naming.list("shop").hosts
 
 
 def start_serving(agents, wait, *options):

@@ -1,5 +1,6 @@
 """Keeps a process in a service while its port answers."""
 
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -10,7 +11,7 @@ import anyio
 from nacos_core import Client, DrainUnconfirmed
 from nacos_core.client.servers import parse_servers
 from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
 from nacos_core.tools.naming.addresses import format_address
 from nacos_core.tools.shared.printer import Printer
@@ -51,10 +52,10 @@ class Registration:
             self._addresses[_LOOPBACK] = _LOOPBACK
         self._registered: str | None = None
 
-    async def warn_if_taken(self) -> None:
-        """Call this before the process starts."""
-        if await self._probe():
-            self.out.note(f"another process answers at port {self.port} already, and will be taken for this one")
+    async def check_port(self) -> None:
+        """Call this before the process starts. Callers would be sent to any other process that has its port."""
+        if "LISTEN_FDS" not in os.environ and await self._probe():  # otherwise systemd has opened it for this one
+            raise StartError(f"another process answers at port {self.port} already: stop it, or choose another port")
 
     async def keep(self) -> None:
         """Follow the port for ever."""

@@ -66,7 +66,7 @@ class Supervisor:
 
     async def _prepare(self, tasks: TaskGroup) -> None:
         for each in self._registrations:
-            await each.warn_if_taken()
+            await each.check_port()
         if PLATFORM.passed_signals:
             await tasks.start(self._witness.run, [*PLATFORM.stop_signals, *PLATFORM.passed_signals])
 
