@@ -5,15 +5,18 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+import pytest
 from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
+from support.node_process import NodeProcess
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from console.conftest import OpenView
-    from support.node_process import NodeProcess
 
 
 RED = re.compile(r"\bbad\b")
@@ -177,3 +180,21 @@ def test_many_instances_change_in_one_request(node: NodeProcess, open_view: Open
         expect(page.locator(".selection-bar")).to_have_count(0)
         assert instances(node, namespace, "enabled") == [*enabled, True]
     assert len(writes) == 2
+
+
+@pytest.fixture(scope="module")
+def own(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    """A node on loopback with the default health checks."""
+    node = NodeProcess(tmp_path_factory.mktemp("checks"))
+    node.has_default_checks = True
+    with node:
+        yield node
+
+
+def test_instance_without_a_health_check_is_marked(own: NodeProcess, open_view: OpenView) -> None:
+    register(own, "public", "billing", "10.0.0.1")
+    page = open_view("overview", own)
+    expect(page.get_by_text("a node on loopback checks only loopback addresses")).to_be_visible()
+    page.get_by_role("link", name="billing").first.click()
+    expect(page.get_by_text("not checked", exact=True)).to_be_visible()
+    assert accessibility_errors(page) == []

@@ -31,7 +31,10 @@ def test_webhook_is_added_tested_changed_and_removed(open_view, sender) -> None:
         page.get_by_role("button", name="Change pipeline").click()
         page.get_by_label("Events").fill("review")
         page.get_by_label("Groups").fill("!dubbo,!jobs")
+        expect(page.get_by_text("only names of keys")).to_be_attached()
+        page.get_by_label("Send the changed lines").check()
         page.get_by_role("button", name="Save").click()
+        expect(page.get_by_text("names of keys, and the changed lines")).to_be_visible()
         expect(page.get_by_text("review.requested, review.decided")).to_be_visible()
         expect(page.get_by_text("!dubbo, !jobs")).to_be_visible()
         assert accessibility_errors(page) == []
