@@ -40,6 +40,7 @@ FOR_ALL_USERS = {
     ("GET", "/nacos/v3/console/core/namespace/list"),
     # These contain only what the user may read, in all namespaces.
     *(("GET", f"/nacos/v3/{api}/ns/attention") for api in ("admin", "console")),
+    *(("GET", f"/nacos/v3/{api}/ns/unchecked") for api in ("admin", "console")),
     ("GET", "/nacos/v3/console/ns/departures"),
     ("GET", "/nacos/v3/console/session"),
     *(("GET", f"/nacos/v3/{api}/cs/apply/list") for api in ("admin", "console")),

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+import nacos_core
 from support import stopped
 from support.cluster_process import ClusterProcess
 from support.commands import Commands
@@ -171,6 +172,15 @@ def test_node_on_a_network_checks_only_private_addresses(tmp_path: Path) -> None
             with pytest.raises(BlockingIOError):
                 local.accept()
             assert {each["ip"] for each in get(node, f"{ADMIN}/ns/unchecked")["instances"]} == set(others)
+
+
+def test_unchecked_instances_are_named_only_to_their_readers() -> None:
+    with stopped.server(auth=True, health_checks=True) as server:
+        admin = server.client()
+        admin.naming.register("db", "10.0.0.7", 80, ephemeral=False)
+        admin.users.create("ann", "password of ann")
+        with nacos_core.connect(server.address, username="ann", password="password of ann") as ann:
+            assert [len(each.naming.unchecked("db").instances) for each in (admin, ann)] == [1, 0]
 
 
 def test_servers_for_tests_check_only_if_asked() -> None:
