@@ -278,6 +278,6 @@ async def test_node_under_older_rules_takes_no_batch(log):
     async with open_connected() as (node, connection):
         await publish(connection, dataId="first")
         log.take()
-        node._context.own(Versions)._has_older_member = True
-        await publish(connection)
-        assert [len(each) for each in log.take()] == [0, 1]
+        node.state_machine[VersionState].used = 0
+        assert not (await publish(connection)).body["success"]
+        assert [len(each) for each in log.take()] == [0, 0]
