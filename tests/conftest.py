@@ -10,6 +10,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.remote import Producer
 
+import support.confirmations
 import support.costs
 import support.fixtures
 import support.offline.sitecustomize  # blocks connections of this process to other machines
@@ -42,7 +43,7 @@ settings.load_profile("project")
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
     """Register the plugins so early that they can add options."""
-    for plugin in (support.costs, support.fixtures, support.skips, support.sweeps):
+    for plugin in (support.confirmations, support.costs, support.fixtures, support.skips, support.sweeps):
         pluginmanager.register(plugin, plugin.__name__)
 
 

@@ -38,6 +38,7 @@ Errors; NacosCoreError is the base class of all:
     NotFound            the object of an administrative request does not exist
     NotReady            no leader accepts writes at the moment; nothing was written
     NotSupported        the server lacks a function: it is Nacos, or an older version
+    Objected            a write looks like a mistake; nothing was written
     OutcomeUnknown      a write was sent but not confirmed; it may have been applied
     Overloaded          too many writes are pending; nothing was written
     PlanRefused         the plan of a folder has errors; nothing was applied
@@ -72,6 +73,7 @@ if TYPE_CHECKING:
         NeedsPerson,
         NotFound,
         NotSupported,
+        Objected,
         PlanRefused,
         ServerRefused,
         Service,
@@ -137,6 +139,7 @@ __all__ = [
     "NotFound",
     "NotReady",
     "NotSupported",
+    "Objected",
     "OutcomeUnknown",
     "Overloaded",
     "PlanRefused",
@@ -165,7 +168,7 @@ _MODULES: Final = {
     **dict.fromkeys(("Instance", "Service"), "domain.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
     **dict.fromkeys(
-        ("ChangeFailed", "DrainUnconfirmed", "NeedsPerson", "NotSupported", "PlanRefused"), "client.errors"
+        ("ChangeFailed", "DrainUnconfirmed", "NeedsPerson", "NotSupported", "Objected", "PlanRefused"), "client.errors"
     ),
     **dict.fromkeys(("Change", "Steps"), "client.administration.terms"),
     "LogError": "_core",

@@ -194,8 +194,8 @@ class GrpcRequest:
 class Publications:
     """Plain publications that have arrived one after the other; see `Connections.prepare_publications`.
 
-    Each names only a content and perhaps a type. Its configuration is no template, is not encrypted and has no gray
-    release. Its names are valid, and its sender has the permission.
+    Each names only a content and perhaps a type. Its configuration is no template, is not encrypted and has neither
+    a schema nor a gray release. Its names are valid, and its sender has the permission.
     """
 
     def __len__(self) -> int: ...

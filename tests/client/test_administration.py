@@ -257,6 +257,7 @@ def test_application_imports_no_administration(server):
     }
 
 
+@pytest.mark.confirms("ends-change")
 def test_a_write_that_cannot_store_its_message_says_so(client, tmp_path, caplog):
     client.config.publish("a", "1")
     client.config.export_archive(tmp_path / "all.zip")

@@ -146,6 +146,7 @@ def test_login_in_an_address_is_reported_without_its_text(login: str, caplog: py
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("prefix", ["/registry", ""])
+@pytest.mark.confirms("unknown-namespace")
 def test_commands_work_through_an_http_proxy(server: Server, command: Command, tmp_path: Path, prefix: str) -> None:
     with http_proxy(server, prefix) as port:
         url = f"http://127.0.0.1:{port}{prefix}/"

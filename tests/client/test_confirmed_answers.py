@@ -39,7 +39,7 @@ def cluster(folder: Path) -> Iterator[Cluster]:
     """Member 0 is cut off, and has the content of the folder. The others have a newer one."""
     with stopped.cluster() as made:
         Commands(made.address).ok("config", "apply", folder)
-        Commands(made.address).ok("config", "set", "app.yaml", OLD, "--namespace", "staging")
+        Commands(made.address).ok("config", "set", "app.yaml", OLD, "--namespace", "staging", "--force")
         made.partition({0}, {1, 2})
         Commands(made.addresses[1]).ok("config", "set", "app.yaml", NEW)
         yield made
@@ -68,6 +68,7 @@ def test_reads_pass_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("write", ["apply", "key"])
+@pytest.mark.confirms("undoes-change")
 def test_write_passes_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path, write: str) -> None:
     words = {"apply": ("apply", folder), "key": ("key", "set", "app.yaml", "pool", "5")}
 

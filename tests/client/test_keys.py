@@ -54,12 +54,11 @@ def test_typed_value_can_be_set_again(client):
 
 def test_other_spelling_leads_to_the_key(client):
     client.config.publish(NAME, "min-idle: 1\n")
-    change = client.keys.set(NAME, "minIdle", 0.00001)
-    assert (read(client), "exact=True" in change.warnings[0]) == ("min-idle: 1.0e-05\n", True)
-    assert (client.keys.get(NAME, "min_idle").key, change.details.coded_warnings[0].code) == (
-        "min-idle",
-        "other-spelling",
-    )
+    with pytest.raises(nacos_core.Objected, match="exact=True"):
+        client.keys.set(NAME, "minIdle", 0.00001)
+    client.keys.set(NAME, "minIdle", 0.00001, force=True)
+    assert read(client) == "min-idle: 1.0e-05\n"
+    assert client.keys.get(NAME, "min_idle").key == "min-idle"
 
 
 def test_items_change_at_once_later_or_in_steps(client):

@@ -10,23 +10,17 @@ import pytest
 import nacos_core
 from nacos_core.client.connection import Connection
 from nacos_core.consensus.raft.pending_writes import PendingWrites
-from nacos_core.features.config.tasks.validation import ContentValidator
-from nacos_core.server.receipts import Receipts
 from support import stopped
 from support.commands import record_urls
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 
+pytestmark = pytest.mark.confirms("ends-change", "overtaken")
 BROKEN = "a: [1"
 
 
 def tomorrow():
     return datetime.now(UTC) + timedelta(days=1)
-
-
-def make_busy(monkeypatch):
-    inspect = ContentValidator.inspect
-    monkeypatch.setattr(ContentValidator, "inspect", lambda self, subject, seconds: inspect(self, subject, 0))
 
 
 @pytest.fixture
@@ -117,31 +111,21 @@ def test_write_that_arrives_in_a_snapshot_has_no_id(client, monkeypatch):
 
 
 def test_set_is_one_request_with_all_its_warnings(server, client, monkeypatch):
-    with server.client(namespace="Public", request_timeout_seconds=PATIENCE_S) as typo:
-        typo.config.set("a.yaml", "a: 1")
-        typo.gray.start("a.yaml", "a: 2", percent=5)
-        planned = typo.config.set("a.yaml", "a: 3", at=tomorrow())
+    client.config.set("a.yaml", "a: 1")
+    client.gray.start("a.yaml", "a: 2", percent=5)
+    planned = client.config.set("a.yaml", "a: 3", at=tomorrow())
     urls, types, call = record_urls(monkeypatch), [], Connection.call
     monkeypatch.setattr(Connection, "call", lambda self, *it, **named: types.append(it[0]) or call(self, *it, **named))
-    with server.client(namespace="Public", request_timeout_seconds=PATIENCE_S) as typo:
-        change = typo.config.set("a.yaml", BROKEN, schema="{}")
+    change = client.config.set("a.yaml", "a: 4")
     assert (urls, [each for each in types if "Check" not in each]) == ([], ["ConfigPublishRequest"])
-    expected = ["not enforced", "not valid yaml", "is public meant", f"{planned.id} is scheduled", "gray release"]
-    for words, warning in zip(expected, change.warnings, strict=True):
+    for words, warning in zip([f"{planned.id} is scheduled", "gray release"], change.warnings, strict=True):
         assert words in warning
-
-
-def test_server_without_receipts_gives_no_id_and_needs_no_process(client, monkeypatch):
-    monkeypatch.setattr(Receipts, "begin", lambda self, request: None)
-    monkeypatch.setattr(sys, "executable", "/absent")
-    change = client.config.set("a.yaml", BROKEN)
-    assert (change.id, change.state) == ("", "done")
-    assert "not valid yaml" in change.warnings[0]
 
 
 def test_frozen_program_is_not_started_to_check_a_content(client, monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "frozen", True, raising=False)
-    assert "not checked" in client.config.set("a.yaml", "a: 1").warnings[0]
+    with pytest.raises(nacos_core.Objected, match="could not be checked"):
+        client.config.set("a.yaml", "a: 1\n" + "#\n" * 5000)
     (tmp_path / "configs").mkdir()
     (tmp_path / "configs/b.yaml").write_text("b: 1")
     plan = client.config.plan(tmp_path)
@@ -156,52 +140,6 @@ def test_only_a_request_that_asks_gets_a_receipt(server):
     assert publish(BROKEN, {}) is True
     receipt = publish("a: 1", {"Nacos-Receipt": "0"})["change"]
     assert (receipt["id"], receipt["state"]) == ("change-2", "done")
-    assert "has not ended within 0 s" in receipt["warnings"][0]
-    assert receipt["overdue"] == {"type": "yaml", "warning": receipt["warnings"][0]}
-    assert "overdue" not in publish("a: 2", {"Nacos-Receipt": f"{PATIENCE_S * 1000:.0f}"})["change"]
-
-
-@pytest.mark.parametrize("kind", ["formal", "gray"])
-@pytest.mark.parametrize("content", ["a: 1", BROKEN])
-def test_client_checks_the_syntax_if_the_server_is_too_busy(server, monkeypatch, kind, content):
-    def publish(data_id):
-        with server.client(namespace="Public", request_timeout_seconds=PATIENCE_S) as typo:
-            if kind == "formal":
-                return typo.config.set(data_id, content).warnings
-            typo.config.set(data_id, "a: 0")
-            return typo.gray.start(data_id, content, percent=5).warnings
-
-    in_time = [each.replace("a.yaml", "b.yaml") for each in publish("a.yaml")]
-    assert any("not valid yaml" in each for each in in_time) == (content == BROKEN)
-    assert any("is public meant" in each for each in in_time)
-
-    make_busy(monkeypatch)
-    assert list(publish("b.yaml")) == in_time
-
-
-@pytest.mark.parametrize("is_busy", [False, True])
-def test_template_gets_a_warning_for_its_syntax(client, monkeypatch, is_busy):
-    if is_busy:
-        make_busy(monkeypatch)
-    client.values.set("port", "80")
-    assert client.config.set("a.json", '{"a": ${{ port }}, "b": "${{ port }}"}', values=True).warnings == ()
-    (warning,) = client.config.set("a.json", '{"a": ${{ port }},}').warnings
-    assert warning.startswith("published, but a.json is not valid json")
-
-
-@pytest.mark.parametrize("kind", ["formal", "gray"])
-def test_write_that_waits_gets_a_warning_for_its_syntax(client, kind):
-    def submit(data_id, content, **terms):
-        client.config.set(data_id, "{}", type="json")
-        if kind == "formal":
-            change = client.config.set(data_id, content, at=tomorrow(), **terms)
-        else:
-            change = client.gray.start(data_id, content, percent=5, at=tomorrow(), **terms)
-        assert change.state == "scheduled"
-        return [each.partition(":")[0] for each in change.warnings]
-
-    assert submit("a", "{") == ["submitted, but a is not valid json"]
-    assert submit("b", "[]") == submit("c", "{", type="text") == submit("d", "{", encrypted_data_key="key") == []
 
 
 def test_receipt_confirms_no_guess_to_a_user_who_may_only_write():

@@ -12,6 +12,9 @@ if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
 
+pytestmark = pytest.mark.confirms("unknown-namespace")
+
+
 @pytest.fixture(autouse=True)
 def new_password(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "first")
@@ -74,16 +77,18 @@ def test_permission_limits_a_user(nacos: Nacos, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.with_login
-@pytest.mark.parametrize(("action", "warning"), [("rw", ""), ("w", "resets the type and the description")])
-def test_set_keeps_attributes_or_warns(nacos: Nacos, action: str, warning: str) -> None:
+@pytest.mark.parametrize(
+    ("action", "is_lost"), [("rw", False), ("w", True)], ids=["rw-", "w-resets the type and the description"]
+)
+def test_set_keeps_attributes_or_warns(nacos: Nacos, action: str, is_lost: bool) -> None:
     as_user = add_user(nacos, action)
     key = {"namespaceId": nacos.namespace, "groupName": "DEFAULT_GROUP", "dataId": "a"}
     nacos.call("POST", "v3/admin/cs/config", content="a: 1", type="yaml", desc="d", **key)
     nacos.settle()
-    done = nacos.run("config", "set", "a", "a: 2", *as_user)
-    assert (done.code, warning in done.err, bool(done.err)) == (0, True, bool(warning)), done
+    done = nacos.run("config", "set", "a", "a: 2", *as_user, *["--force"] * is_lost)
+    assert (done.code, done.err) == (0, ""), done
     found = nacos.call("GET", "v3/admin/cs/config", **key)
-    assert warning or (found["type"], found["desc"]) == ("yaml", "d")
+    assert is_lost or (found["type"], found["desc"]) == ("yaml", "d")
 
 
 @pytest.mark.with_login

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from support.commands import Printed
     from support.nacos_target import Nacos
 
+pytestmark = pytest.mark.confirms("unknown-namespace", "not-atomic", "replaces-content")
 TEXT = "名称: a+b&c%20\r\npath: 'C:\\ 🙂'\n"
 over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("3.0", "3.1")])
 both_transports = pytest.mark.parametrize("transport", ["grpc", over_http])

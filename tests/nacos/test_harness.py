@@ -6,8 +6,13 @@ import io
 import zipfile
 from typing import TYPE_CHECKING
 
+import pytest
+
 if TYPE_CHECKING:
     from support.nacos_target import Nacos
+
+
+pytestmark = pytest.mark.confirms("unknown-namespace")
 
 
 def test_redirect_has_its_location(nacos: Nacos) -> None:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from support.nacos_target import Nacos
 
-pytestmark = pytest.mark.releases("2")
+pytestmark = [pytest.mark.releases("2"), pytest.mark.confirms("unknown-namespace", "not-atomic")]
 
 
 @pytest.fixture

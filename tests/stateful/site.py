@@ -168,13 +168,17 @@ class Site(ExitStack):
         """It grows with each change of the stored data."""
         return self.server.node.raft.last_applied
 
-    def clone(self, user, sources, namespace, *, message, review=False, at=None, override=None):
+    def clone(self, user, sources, namespace, *, message, force, review=False, at=None, override=None):
         """Clone over HTTP, and answer as the client would. It has no method for this."""
         port = self.server.port
         headers = self._build_headers(user)
         places = [{"namespaceId": each.namespace, "groupName": GROUP, "dataId": each.name} for each in sources]
         ids = [call_http(port, "GET", _CONFIG_PATH, each, headers=headers).json["data"]["id"] for each in places]
-        query = _build_terms(message, review, at, override) | {"namespaceId": namespace, "policy": "OVERWRITE"}
+        query = (
+            _build_terms(message, review, at, override)
+            | {"force": ",".join(force)}
+            | {"namespaceId": namespace, "policy": "OVERWRITE"}
+        )
         body = json.dumps([{"configId": id} for id in ids]).encode()
         since = self.now
         self._post("clone", query, body, headers)
@@ -182,9 +186,13 @@ class Site(ExitStack):
         own = [each for each in self.client().changes.list(since=since) if each.message.endswith(message)]
         return Change(own[0].change_id, own[0].state) if own else Change("", "unchanged")
 
-    def set_key(self, user, item, key, value, *, message, review=False, at=None, override=None, steps=None):
+    def set_key(self, user, item, key, value, *, message, force, review=False, at=None, override=None, steps=None):
         """Change a key over HTTP, so that the server alone computes the content."""
-        query = _build_terms(message, review, at, override) | {"groupName": GROUP, "dataId": item.name}
+        query = (
+            _build_terms(message, review, at, override)
+            | {"force": ",".join(force)}
+            | {"groupName": GROUP, "dataId": item.name}
+        )
         plan = {"plan": {"steps": "100", "pauseSeconds": 1}} if steps else {}
         body = json.dumps({"edits": [{"key": key, "value": value}]} | plan).encode()
         answer = self._post("key", query | {"namespaceId": item.namespace}, body, self._build_headers(user))

@@ -162,7 +162,9 @@ class Steps(RuleBasedStateMachine):
         change = Change("apply", meant)
         for other in self.model.list_overlapping(change):
             other.is_disturbed |= other.action == "apply" and other.user == way.user  # it may be replaced
-        self.write(change, way, lambda client, **terms: client.config.apply(root, check=False, **terms))
+        self.write(
+            change, way, lambda client, **terms: client.config.apply(root, check=False, **terms | {"force": True})
+        )
 
     def pick_namespace(self, position):
         """Return the configurations of a namespace that has some."""
@@ -364,7 +366,9 @@ class Steps(RuleBasedStateMachine):
         self.write(
             Change("promote_gray", {item: content, release: None}, base, start),
             way,
-            lambda client, **terms: client.gray.promote(item.name, "percent", overwrite=overwrite, **terms),
+            lambda client, **terms: client.gray.promote(
+                item.name, "percent", **terms | {"force": overwrite or terms["force"]}
+            ),
         )
 
     # --- open changes

@@ -28,6 +28,8 @@ from stateful.refusals import list_reasons
 from stateful.site import CONFIGS, Site
 
 REFUSALS = (nacos_core.ServerRefused, nacos_core.PlanRefused, CommandRefused, InvalidParameter, SettingsError)
+_CONFIRMED = ["ends-change", "revives-change", "overtaken", "replaces-content", "has-listeners", "plain-secret"]
+"""The model is about what follows such writes."""
 _FAILURES = (*REFUSALS, nacos_core.Unreachable, nacos_core.OutcomeUnknown)
 MOMENT = timedelta(seconds=6)
 """The tasks of the server look for due work within this time."""
@@ -66,7 +68,7 @@ class World:
         change.user, change.terms = way.user, self._build_terms(way, number)
         client = self.site.operator(way.user, next(iter(change.meant)).namespace)
         seen = self.model.items
-        options = {"message": f"reason {number}"}
+        options = {"message": f"reason {number}", "force": _CONFIRMED}
         if way.overrides and way.user == ADMIN and self.model.is_protected:
             options["override"], change.is_approved = options["message"], True
         reasons = list_reasons(self.model, change, self.site.now)
@@ -289,7 +291,7 @@ class World:
         (reviewer,) = set(USERS) - {change.user}
         changes = self.site.client(reviewer).changes
         try:
-            changes.approve(change.id, revision=changes.review(change.id).request.revision)
+            changes.approve(change.id, revision=changes.review(change.id).request.revision, force=_CONFIRMED)
         except REFUSALS as error:
             has_rights = all(may_write(reviewer, item) for item in self.model.find_scope(change))
             has_conflict = change.terms.keys() != {"review"} and self.model.list_overlapping(change)

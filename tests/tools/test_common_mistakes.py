@@ -86,7 +86,7 @@ def test_doctor_judges_the_namespace(server):
     run("namespace add 7f3a --name Staging")
     assert "is 7f3a meant?" in judge("-n staging")
     server.config.publish("a", "1", namespace="files")
-    run("naming register a 10.0.0.1:80 --persistent -n services")
+    run("naming register a 10.0.0.1:80 --persistent -n services --force")
     assert [judge(f"-n {each}")[:4] for each in ("files", "services")] == ["note"] * 2
     add_user(server, ("shop:*:*", "r"))
     assert {judge(f"-n {it} --username ann").replace(it, "") for it in ("vault", "vaults")} == {
@@ -108,14 +108,14 @@ def test_doctor_judges_the_namespace(server):
         "ai publish prompt prompt.md",
     ],
 )
-def test_write_to_an_unknown_namespace_asks_a_person_and_warns_a_script(server, tmp_path, line):
+def test_write_to_an_unknown_namespace_asks_a_person_and_fails_a_script(server, tmp_path, line):
     (tmp_path / "prompt.md").write_text("Hello")
     run("config export all.zip -n shop")
     before = run("changes --json")
     refused = type_in(f"{line} -n shpo", "n\n")
     assert (refused.code, "is shop meant?" in refused.err, "[y/N]" in refused.err) == (1, True, True)
     assert run("changes --json") == before
-    assert "namespace shpo" in run(f"{line} -n shpo")
+    assert "namespace shpo" in run(f"{line} -n shpo", 1)
     for namespace, options, answers in (("agreed", "", "y\n"), ("forced", "--yes", "")):
         done = type_in(f"{line} -n {namespace} {options}", answers)
         assert (done.code, "[y/N]" in done.err) == (0, bool(answers)), done
@@ -132,25 +132,24 @@ def test_apply_asks_before_it_creates_a_namespace(server, tmp_path):
 
 @pytest.mark.sweep(3)
 @pytest.mark.parametrize(
-    ("old", "new", "asks", "warns"),
+    ("old", "new", "asks"),
     [
-        (PAY, "size=2", True, True),
-        (PAY, "size: 2", True, False),
-        ('{"a": 1, "b": 2}', "a=2", True, True),
-        ("a=1", "b=2", True, True),
-        ("a=1\n", "a=2", False, False),
-        ("b2xk", "bmV3ZXI=", False, False),
-        (PAY, "a=1\nb=2", False, False),
+        (PAY, "size=2", True),
+        (PAY, "size: 2", True),
+        ('{"a": 1, "b": 2}', "a=2", True),
+        ("a=1", "b=2", True),
+        ("a=1\n", "a=2", False),
+        ("b2xk", "bmV3ZXI=", False),
+        (PAY, "a=1\nb=2", False),
     ],
 )
-def test_one_line_replaces_other_settings_only_with_consent(server, old, new, asks, warns):
+def test_one_line_replaces_other_settings_only_with_consent(server, old, new, asks):
     server.config.publish("a", old)
     line = f"config set a {shlex.quote(new)}"
     done = type_in(line, "n\n")
     assert (server.config.get("a").text, "config key set a" in done.err) == (old if asks else new, asks)
-    for options, is_warned in (("", warns), (" --yes", False)):
-        server.config.publish("a", old)
-        assert ("config key set a" in run(line + options), server.config.get("a").text) == (is_warned, new)
+    assert ("config key set a" in run(line, int(asks)), server.config.get("a").text) == (asks, old if asks else new)
+    assert ("config key set a" in run(f"{line} --yes"), server.config.get("a").text) == (False, new)
 
 
 def test_search_shows_masked_lines_and_other_uses(server):

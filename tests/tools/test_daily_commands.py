@@ -51,6 +51,7 @@ def test_login_keeps_the_administrators_variable_on_its_machine(run, locked, mon
     run(f"login {locked.url} --context far --username nacos", ADMIN_PASSWORD=PASSWORD)
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_a_context_keeps_a_private_token_and_no_password(run, locked):
     run(f"login {locked.url} --context prod --password wrong", 1)
     assert contexts.list_names() == []
@@ -150,7 +151,7 @@ def test_edit_keeps_the_text_that_it_does_not_publish(server, editor, cause):
     server.config.publish("a.yaml", "a: 1")
     editor += [type_text, lambda text: re.search("a: mine", text)[0]]
     commands = Commands(server.url)
-    done = commands.run("config", "edit", "a.yaml", stdin=b"n\n", is_terminal=True)
+    done = commands.run("config", "edit", "a.yaml", stdin=b"y\nn\n" if "yaml" in cause else b"n\n", is_terminal=True)
     assert (done.code, cause in done.err) == (1, True)
     assert "mine" not in commands.run("config", "get", "a.yaml").out
 
@@ -161,7 +162,7 @@ def test_edit_keeps_the_text_that_it_does_not_publish(server, editor, cause):
 def test_edit_opens_the_text_again_after_a_mistake(server, editor):
     server.config.publish("a.json", "[1]")
     editor += [lambda _: "[2", lambda text: f"{text}]"]
-    assert Commands(server.url).run("config", "edit", "a.json", stdin=b"y\ny\n", is_terminal=True).code == 0
+    assert Commands(server.url).run("config", "edit", "a.json", stdin=b"y\ny\ny\n", is_terminal=True).code == 0
     assert server.config.get("a.json").text == "[2]"
 
 
@@ -181,6 +182,7 @@ def test_a_promoted_reference_gets_the_value_of_the_target_in_steps(server):
     assert server.config.get("a.yaml").text == "b: 1"
 
 
+@pytest.mark.confirms("copies-secret")
 def test_keys_are_promoted_between_contexts_as_one_change(run, server, locked):
     run(f"login {server.url} --context staging")
     run(f"login {locked.url} --context prod", PASSWORD=PASSWORD)

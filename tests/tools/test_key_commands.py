@@ -45,6 +45,7 @@ def test_reference_is_printed_with_a_note_and_an_alias_as_its_value(server):
 
 
 @pytest.mark.parametrize("value", ["-1", "", "007", "no", "a: b", "#x", "中文", "a\nb\n", "- a", "\x1b[2J"])
+@pytest.mark.confirms("stays-text")
 def test_value_reads_back_as_it_was_given(server, value):
     assert run(f"set a.yaml db.name '{value}' db.new '{value}'").code == 0
     assert run("get a.yaml db.name").out == run("get a.yaml db.new").out == value
@@ -99,13 +100,12 @@ def test_get_followed_by_set_changes_no_byte(server):
 @pytest.mark.parametrize(
     ("words", "answer", "line"),
     [
-        ("version 1.10", "text", 'version: "1.10"'),
         ("version 1.10", "y", "version: 1.10"),
         ("version 1.10", "", None),
         ("version 1.10 --as text", None, 'version: "1.10"'),
         ("pool 1O", "n", None),
         ("pool 1O --yes", None, "pool: 1O"),
-        ("debug false", "b", "debug: false"),
+        ("debug false --as boolean", None, "debug: false"),
         ("debug false", "y", 'debug: "false"'),
         ("minIdle 7", "y", "min-idle: 7"),
         ("minIdle 7 --exact", None, "minIdle: 7"),
@@ -120,9 +120,12 @@ def test_terminal_asks_before_a_doubtful_write(server, words, answer, line):
     assert line in after.splitlines() if line else after == before
 
 
-def test_script_gets_the_warning_and_no_question(server):
-    done = run("set a.yaml db.pool 1.10")
-    assert (done.code, "--as text" in done.err, "[y/N" in done.err) == (0, True, False)
+def test_script_gets_the_objection_and_no_question(server):
+    for options in ("", "--dry-run"):
+        done = run(f"set a.yaml db.pool 1.10 {options}")
+        assert (done.code, "--as text" in done.err, "[y/N" in done.err) == (1, True, False)
+    assert "+  pool: 1.10" in done.out
+    assert server.config.get("a.yaml").text == CONTENT
 
 
 def test_items_are_added_and_removed(server):
@@ -151,6 +154,7 @@ def test_value_from_stdin_is_not_printed_under_a_misspelled_key(server):
 @pytest.mark.parametrize("options", ["", "--json", "--dry-run", "--dry-run --json"])
 @pytest.mark.parametrize("source", ["-", "--file secret"])
 @pytest.mark.parametrize("value", ["Hunter2x", "mysql://Hunter2x:Xk29fjq81z@db/shop"])
+@pytest.mark.confirms("plain-secret")
 def test_value_from_a_file_or_stdin_is_in_no_output(server, tmp_path, value, source, options):
     (tmp_path / "secret").write_text(value)
     for pool in (6, 7):  # the second time, the value is an unchanged line beside the change

@@ -83,6 +83,7 @@ def test_export_refuses_only_passwords_that_are_new_to_the_folder(server):
     assert Path("git/configs/db.yaml").read_text() == "password: Xk29fjq81z\npool: 5\n"
 
 
+@pytest.mark.confirms("plain-secret")
 def test_export_refuses_a_plain_value_that_looks_like_a_password(server):
     Path("given").mkdir()
     Path("given/values.yaml").write_text("redis.password: Xk29fjq81z\n")

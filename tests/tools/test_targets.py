@@ -150,10 +150,11 @@ def test_apply_beyond_the_namespace_of_the_context_asks(prod):
     for namespace in ("dev", "shop"):
         Path(f"git/namespaces/{namespace}/configs").mkdir(parents=True)
         Path(f"git/namespaces/{namespace}/configs/b").write_text("1")
-    assert "changes shop, outside of your namespace dev" in type_in("config apply git --context dev", "n\n").err
+    assert "changes shop, because a context" in type_in("config apply git --context dev", "n\n").err
     assert type_in("config apply git --context dev -n dev").code == 0
     assert prod.config.get("b", namespace="shop") is None
-    assert type_in("config apply git --context dev", piped=SCRIPT).code == 0
+    assert type_in("config apply git --context dev", piped=SCRIPT).code == 1
+    assert type_in("config apply git --context dev --force", piped=SCRIPT).code == 0
 
 
 @pytest.mark.parametrize("terms", ["--steps 50,100 --pause 1h", pytest.param(f"--at {LATER}", id="later")])
@@ -184,8 +185,9 @@ def test_name_of_a_file_as_a_content_is_questioned(prod):
     Path("b.txt").write_text("text")
     assert type_in("config set b ./b.txt", "n\n").code == 1
     assert prod.config.get("b") is None
-    warned = type_in("config set b b.txt", piped=SCRIPT)
-    assert (warned.code, "--file b.txt" in warned.err) == (0, True)
+    refused = type_in("config set b b.txt", piped=SCRIPT)
+    assert (refused.code, "--file b.txt" in refused.err) == (1, True)
+    assert type_in("config set b ./b.txt", "y\n").err.count("[y/N]") == 1
 
 
 @pytest.mark.sweep(1)
@@ -221,9 +223,10 @@ def test_empty_option_widens_no_write_in_silence(prod, monkeypatch):
     Path("g/configs/b").write_text("1")
     assert "--group is empty" in type_in("config apply g --prune --group '' --yes").err
     assert prod.config.get("a.yaml")
-    assert "no condition" in type_in("config set b 1 --cas ''").err
+    assert "--cas is empty" in type_in("config set b 1 --cas ''").err
     monkeypatch.setenv("NACOS_CORE_NAMESPACE", "shop")
-    assert "not shop" in type_in("config set b 2 --namespace ''").err
+    assert "omit it for shop" in type_in("config set b 2 --namespace ''").err
+    assert prod.config.get("b") is None
 
 
 def test_drift_in_one_group_suggests_no_export_over_the_others(prod):

@@ -3,6 +3,10 @@
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
+import msgspec
+
+from nacos_core.client.spelling import option
+from nacos_core.common.objections import OBJECTED, Objection, explain_objections
 from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown
 from nacos_core.errors import ClientError as ClientError
 from nacos_core.errors import ServerRefused as ServerRefused
@@ -57,6 +61,14 @@ class Unchanged(NothingChanges, ServerRefused):
     """The refusal that a write turns into the state ``unchanged``."""
 
 
+class Objected(ServerRefused):
+    """A write looks like a mistake, so nothing was written. ``force`` confirms its ``objections``."""
+
+    def __init__(self, objections: Sequence[Objection]) -> None:
+        super().__init__(explain_objections(objections, option("--force", "force=True")), OBJECTED)
+        self.objections = tuple(objections)
+
+
 class ChangeFailed(ClientError):
     """A change was taken back, aborted, rejected or withdrawn while the program waited for it."""
 
@@ -95,6 +107,8 @@ class LockLost(ClientError):
 
 def refine(refusal: ServerRefused, kind: str | None) -> NacosCoreError:
     """Return the error of the ``wire_kind`` that a server has named; without one, the refusal itself."""
+    if isinstance(refusal.data, dict) and "objections" in refusal.data:
+        return Objected(msgspec.convert(refusal.data["objections"], list[Objection]))
     match kind:
         case OutcomeUnknown.wire_kind:
             return OutcomeUnknown(str(refusal))

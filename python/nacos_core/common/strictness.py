@@ -4,7 +4,7 @@ from enum import Enum
 
 
 class Strictness(Enum):
-    """Reaction to a content that does not match its type or its JSON Schema."""
+    """Reaction to a content that does not match its type. A JSON Schema is always enforced."""
 
     OFF = "off"
     """Do not validate."""

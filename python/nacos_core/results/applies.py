@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.meetings import Meeting
+from nacos_core.common.objections import Objection
 from nacos_core.results.aliases import Alias, Time
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.values import ValueUser
@@ -27,8 +28,6 @@ class ApplySummary(msgspec.Struct, rename="camel"):
     """The apply that has taken this one back."""
     values_count: int
     change_id: str
-    warnings: list[str] = []
-    """Only in the response to the apply: namespaces of its values that do not exist."""
 
     changed_at = Time("time")
 
@@ -72,7 +71,7 @@ class ApplyDetails(msgspec.Struct, rename="camel"):
         return self.summary.change_id
 
 
-Standing: TypeAlias = Literal["confirmed", "other-user", "changed", "unconfirmed"]
+Standing: TypeAlias = Literal["confirmed", "other-user", "exported", "changed", "unconfirmed"]
 
 
 class ServerChange(msgspec.Struct, rename="camel"):
@@ -90,19 +89,22 @@ class VersionStanding(msgspec.Struct, rename="camel"):
 
     standing: Standing
     """`confirmed`: that apply has made or found it. `other-user`: the same, but only for the folder of another user.
-    `changed`: that apply had another version. `unconfirmed`: no such apply is known."""
+    `changed`: that apply had another version. `unconfirmed`: no such apply is known.
+    `exported`: one of the last three, but an export has written the version into the folder."""
     folder_user: str | None
     """The author of that apply, if it is known."""
     changes: list[ServerChange]
     """The latest changes since then that the history still has, the newest first; none if it is confirmed."""
+    objection: Objection | None = None
+    """To an apply that replaces or removes this version."""
 
 
 class Standings(msgspec.Struct, rename="camel"):
     """The standings of versions, in the order of the request."""
 
-    is_recorded: bool
-    """False, and no versions: the cluster records no applies of folders until its upgrade is finished."""
     versions: list[VersionStanding]
+    position: str
+    """The latest changes of the cluster. An export that begins now may keep this as `exported`."""
 
 
 Action: TypeAlias = Literal["create", "change", "remove"]
@@ -162,7 +164,7 @@ class PlannedValue(msgspec.Struct, rename="camel"):
     namespace = Alias[str]("namespace_id")
 
 
-class DriftedItem(VersionStanding):
+class DriftedItem(VersionStanding, kw_only=True):
     """A configuration or value whose change on the server an apply would undo."""
 
     namespace_id: str
@@ -212,6 +214,8 @@ class Plan(msgspec.Struct, rename="camel"):
     """With any, the plan cannot be applied."""
     meetings: list[Meeting] = []
     """The fate of the open changes and gray releases that the apply meets, except the applies that it replaces."""
+    objections: list[Objection] = []
+    """With any, the apply needs a confirmation."""
 
     @property
     def has_changes(self) -> bool:

@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.meetings import Meeting
+from nacos_core.common.objections import Objection
 from nacos_core.results.aliases import Alias, OptionalTime, Time
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
@@ -169,6 +170,8 @@ class ChangeDetails(msgspec.Struct):
     """What the state of a rollout rests on; empty for other changes."""
     warnings: list[str] = []
     """Effects of its undo that people may not expect."""
+    objections: list[Objection] = []
+    """Those that its undo would need to confirm."""
 
     @property
     def change_id(self) -> str:

@@ -5,6 +5,7 @@ from typing import Any, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.meetings import Meeting
+from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.results.aliases import Time
 
@@ -23,7 +24,6 @@ WarningCode: TypeAlias = Literal[
     "still-used",
     "filled-in",
     "item-exists",
-    "schema-unenforced",
     "meeting",
     "other",
 ]
@@ -88,7 +88,7 @@ class KeyWarning(msgspec.Struct, rename="camel"):
     arguments: dict[str, str] = {}
     """They depend on the code, and never quote a value."""
     needs_consent: bool = False
-    """The application may not get what the author means, so ask a person before the write."""
+    """The application may not get what the author means, so it is also an objection to the write."""
     instead: Spelling | None = None
     """The spelling that gives the other meaning of the same value, if there is one."""
 
@@ -180,4 +180,6 @@ class KeysChanged(msgspec.Struct, rename="camel"):
     meetings: list[Meeting] = []
     """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""
     coded_warnings: list[KeyWarning] = []
-    """The same as ``warnings``, in the same order. Servers before 0.7.0 have none."""
+    """The same as ``warnings``, in the same order."""
+    objections: list[Objection] = []
+    """Of a dry run: those that the write would need to confirm."""

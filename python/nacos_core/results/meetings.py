@@ -3,6 +3,7 @@
 import msgspec
 
 from nacos_core.common.meetings import Meeting, list_warnings
+from nacos_core.common.objections import Objection
 
 
 class Forecast(msgspec.Struct, frozen=True, rename="camel"):
@@ -13,6 +14,8 @@ class Forecast(msgspec.Struct, frozen=True, rename="camel"):
     meetings: list[Meeting]
     refusal: str = ""
     """Why the members would refuse its time or its steps beside these open changes."""
+    objections: list[Objection] = []
+    """Those that the request has not confirmed."""
 
     @property
     def warnings(self) -> list[str]:

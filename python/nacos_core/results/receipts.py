@@ -5,14 +5,6 @@ import msgspec
 from nacos_core.common.meetings import Meeting
 
 
-class OverdueCheck(msgspec.Struct):
-    """A check of the syntax that has not ended in time. The sender has the content, so it can check that itself."""
-
-    type: str
-    warning: str
-    """The warning of the receipt that says so."""
-
-
 class Receipt(msgspec.Struct):
     """What a write has done."""
 
@@ -25,4 +17,3 @@ class Receipt(msgspec.Struct):
     """The id of the cluster, because each one counts its changes from 1."""
     meetings: list[Meeting] = []
     """The open changes that the write has met. Those that are not harmless are also among the warnings."""
-    overdue: OverdueCheck | msgspec.UnsetType = msgspec.UNSET

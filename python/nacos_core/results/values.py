@@ -104,8 +104,6 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     """Null for a dry run, and if nothing has changed."""
     users: list[ValueUser]
     users_count: int
-    warnings: list[str] = []
-    """Places at which some applications would read another text, and a namespace that does not exist."""
     change_id: str | None = None
     meetings: list[Meeting] = []
     """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""

@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 BLANK_REMEDY: Final = "Servers refuse blank configurations: add a comment to the file, or delete it"
+EXPORTS_FILE: Final = ".exported.json"
+"""Only applies read it."""
 _CONFIGS: Final = "configs"
 _NAMESPACES: Final = "namespaces"
 _SERVICES: Final = ("services.yaml", "services.yml")
@@ -337,7 +339,7 @@ def _scan_namespace(folder: Path, namespace: str, found: _Scan, *, is_root: bool
         elif is_folder and path.name in scanners:
             _scan_each(path, scanners[path.name], found)
         elif is_folder or kind is None:
-            if not _is_readme(path.name):
+            if not _is_readme(path.name) and not (is_root and path.name == EXPORTS_FILE):
                 found.mistakes.append(_explain_unused(path, namespace, kinds, scanners))
         elif kind in taken:
             found.mistakes.append(f"{path} is not used, because there is {taken[kind]} as well: keep one of them")

@@ -14,6 +14,7 @@ from nacos_core.errors import Denied, NacosCoreError
 from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
+from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
@@ -95,7 +96,7 @@ class Call(msgspec.Struct, eq=False):
             self.context.note_refusal(self.request, str(error))
         if isinstance(error, Submitted) and self.draft is not None:
             error.data["cluster"] = self.context.cluster.cluster_id
-        if isinstance(error, Submitted | PartlyWritten):  # they have the same form in all versions
+        if isinstance(error, Submitted | PartlyWritten | Doubted):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
             return
         reply = self.style.failure(error, self.request.path, self.context.wall_clock())

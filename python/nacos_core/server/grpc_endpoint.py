@@ -39,6 +39,7 @@ from nacos_core.server.grpc_responses import (
     fail,
     succeed,
 )
+from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, InvalidFlag
 from nacos_core.server.responses import OVER_QUOTA
@@ -96,7 +97,7 @@ class GrpcCall(msgspec.Struct, eq=False):
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"
-        data = error.data if isinstance(error, Submitted) else None
+        data: object = error.data if isinstance(error, Submitted | Doubted) else None
         if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
             data = {"kind": error.wire_kind}
         fail(self.context, self.request, self.response_type, code, text, self.request_id, data)

@@ -5,16 +5,14 @@ end. Clients of Nacos never ask, so their answers stay as they are.
 """
 
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 from weakref import WeakValueDictionary
 
-from msgspec import UNSET
-
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.names import RECEIPT_HEADER
-from nacos_core.results.receipts import OverdueCheck, Receipt
+from nacos_core.results.receipts import Receipt
 
 if TYPE_CHECKING:
     from nacos_core.common.meetings import Meeting
@@ -40,19 +38,16 @@ class Draft:
         self.wait_seconds = wait_seconds
         self.commands: list[Command] = []
         """Those that were applied, even without an effect. Each is followed by the commands inside it."""
-        self.sent_attributes: Mapping[str, str | None] | None = None
-        """Set if the request carries one content. Warnings may describe that, because the sender knows it."""
         self.changes: dict[str, str] = {}
         """The state by the id of a change. The empty id stands for an effect that cannot be named."""
         self.meetings: list[Meeting] = []
-        self.overdue: OverdueCheck | None = None
 
     def build(self, warnings: list[str]) -> Receipt:
         """Return the receipt."""
         id, state = "", "done" if self.changes else "unchanged"
         if len(self.changes) == 1:
             ((id, state),) = self.changes.items()
-        return Receipt(id, state, shorten(warnings), meetings=self.meetings, overdue=self.overdue or UNSET)
+        return Receipt(id, state, shorten(warnings), meetings=self.meetings)
 
 
 def shorten(warnings: list[str]) -> list[str]:

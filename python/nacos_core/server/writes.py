@@ -19,12 +19,17 @@ import trio
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.names import RECEIPT_HEADER
+from nacos_core.common.objections import ALL, Objection
 from nacos_core.consensus.raft.pending_writes import Observed
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import NacosCoreError, NotReady, Overloaded
 from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
 from nacos_core.replication.versions import unwrap_entry
+from nacos_core.server.background import BUSY
+from nacos_core.server.objections import read_confirmed, require_confirmed, select_unconfirmed
 from nacos_core.server.receipts import Receipts, Warn
+from nacos_core.server.review_terms import REVIEW_HEADER
 
 if TYPE_CHECKING:
     from nacos_core.common.rollout_defaults import RolloutPlan
@@ -46,10 +51,12 @@ Origin: TypeAlias = Literal[
 STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     # Refuses a write that has waited through a long pause of this member, before review can store it.
     "age": ("request",),
-    # Refuses references to secrets without the right to them, masks that would replace stored secrets, and texts that
-    # their places in templates cannot carry. It comes early, because review may keep the write.
+    # Refuses references to secrets without the right to them, and masks that would replace stored secrets. Objects to
+    # texts that their places in templates cannot carry. It comes early, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
-    # Checks the syntax of an apply that has a plan, and turns it into the start of its rollout.
+    # Adds the reasons to take the write of an own writer for a mistake (``objections.py``).
+    "objections": ("request",),
+    # Turns an apply that has a plan into the start of its rollout.
     "steps": ("request",),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.
@@ -62,6 +69,9 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     "protections": ("request", "client", "embedded"),
     # Checks contents against their types and schemas. Writes that need no check overtake those that wait here.
     "validation": ("request", "client", "embedded"),
+    # Refuses a write with objections that its sender has not confirmed. It comes late, so that one answer has them
+    # all, and nobody confirms a write that is refused anyway. Review does the same before it stores a write.
+    "confirmation": ("request", "client", "embedded"),
     # After the write: ends the gray releases of removed configurations.
     "orphans": ("request", "embedded", "node"),
     # Refuses data for which the memory has no room. It keeps the order of the writes.
@@ -121,6 +131,11 @@ def passes_every_batch(batch: PlainWrites) -> bool:
     return True
 
 
+def has_no_own_writer(batch: PlainWrites) -> bool:
+    """Stand for ``Step.passes_batch`` of a step that concerns only requests for which ``is_own_writer`` holds."""
+    return not (batch.publications.has_header(RECEIPT_HEADER) or batch.publications.has_header(REVIEW_HEADER))
+
+
 def passes_no_batch(batch: PlainWrites) -> bool:
     """Stand for ``Step.passes_batch`` of a step that must see each write. A node with this step takes no batches."""
     return False
@@ -154,6 +169,20 @@ class Write(msgspec.Struct, eq=False):
     """Its content was computed by these. A request for review remembers them."""
     on_applied: Callable[[], None] | None = None
     """Sees the state right after the entry of this write. See ``Observed``."""
+    objections: tuple[Objection, ...] = ()
+    """Those that the steps have found so far, whether confirmed or not."""
+
+    @property
+    def confirmed(self) -> frozenset[str]:
+        """The codes of the objections that its sender has confirmed."""
+        if self.request is None:
+            return frozenset([ALL] if self.is_forced else [])
+        return read_confirmed(self.request)
+
+    @property
+    def is_computed(self) -> bool:
+        """Whether the node has computed its content from the present one."""
+        return isinstance(self.request, HttpRequest) and self.request.path.endswith("/cs/config/key")
 
     def proceed(self) -> None:
         """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
@@ -175,6 +204,22 @@ class Write(msgspec.Struct, eq=False):
                 self.complete(refusal)
         except Exception:
             _logger.exception("a waiting write failed")
+
+
+def confirm_all(writes: Sequence[Write]) -> None:
+    """Raise ``Doubted`` unless the sender of these writes has confirmed all their objections."""
+    if objections := [each for write in writes for each in write.objections]:
+        require_confirmed(objections, writes[0].confirmed)
+
+
+def _confirm_one(write: Write) -> bool:
+    if write.objections:
+        confirm_all([write])
+    return True
+
+
+async def _confirm_bulk(request: Request | None, writes: Sequence[Write]) -> None:
+    confirm_all(writes)
 
 
 class Encoded(Command, frozen=True):
@@ -211,7 +256,7 @@ class Writes:
 
     def open(self, steps: Iterable[Step]) -> None:
         """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
-        self._steps = list(steps)
+        self._steps = [*steps, Step("confirmation", _confirm_one, _confirm_bulk, passes_batch=passes_every_batch)]
         if unknown := {step.stage for step in self._steps}.difference(STAGES):
             raise ValueError(f"unknown stages of writes: {', '.join(sorted(unknown))}")
         self._steps.sort(key=lambda step: list(STAGES).index(step.stage))
@@ -282,6 +327,23 @@ class Writes:
         """Wait until this node has applied all writes that were committed before. See ``Proposer.confirm``."""
         await self.proposer("node").confirm()
 
+    def hold(self, write: Write, work: Callable[[], Awaitable[None]]) -> bool:
+        """Hold a write for a step until ``work`` has ended. A ``NacosCoreError`` of that refuses the write."""
+
+        async def decide() -> None:
+            refusal: NacosCoreError | None = NotReady("the node is stopping")
+            try:
+                await work()
+                refusal = None
+            except NacosCoreError as error:
+                refusal = error.with_traceback(None)
+            finally:
+                write.resume(refusal)
+
+        if not self._background.start(decide, is_waiting=True):
+            raise Overloaded(BUSY)
+        return False
+
     def _append(self, write: Write) -> bool:
         complete = write.complete if write.on_applied is None else Observed(write.complete, write.on_applied)
         self._raft.propose(write.entry or encode(write.command), complete)
@@ -311,6 +373,7 @@ class Writes:
         label: Label | None = None,
         warnings: list[str] | None = None,
         key_edits: "tuple[KeyEdit, ...]" = (),
+        objections: Sequence[Objection] = (),
     ) -> list[Result]:
         """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
 
@@ -318,11 +381,12 @@ class Writes:
             is_last: returns True for a result after which no further command is started. Those have no result.
             plan, label, key_edits: as in ``Write``.
             warnings: gets those of the writes.
+            objections: those that only the handler can find.
 
         Raises:
             NacosCoreError: a step has refused them all, or stored them for review. None was applied.
         """
-        waiting = await self._check_all(commands, "request", request, plan, label, key_edits)
+        waiting = await self._check_all(commands, "request", request, plan, label, key_edits, objections)
         if warnings is not None:
             warnings += (text for each in waiting for text in each.warnings)
         waiting.reverse()  # each write is freed once it is made: freeing all at once would block other tasks
@@ -342,9 +406,25 @@ class Writes:
                 nursery.start_soon(apply_some)
         return results
 
-    async def check(self, commands: Iterable[Command], request: Request | None = None) -> None:
-        """Raise the error with which a bulk write of these commands would be refused, apart from their review."""
-        await self._check_all(commands, "client", request)
+    async def check(
+        self, commands: Iterable[Command], request: Request | None = None, objections: Sequence[Objection] = ()
+    ) -> None:
+        """Raise the error with which a bulk write of these commands would be refused, apart from their review.
+
+        Args:
+            objections: from ``find_objections``, because this does not pass that stage.
+        """
+        await self._check_all(commands, "client", request, objections=objections)
+
+    async def find_objections(
+        self, command: Command, request: Request, plan: "RolloutPlan | None" = None, known: Sequence[Objection] = ()
+    ) -> list[Objection]:
+        """Return the unconfirmed objections to a write, together with the known ones, and write nothing."""
+        write = Write(command, "request", request, _ignore, iter(()), plan=plan, objections=tuple(known))
+        for step in self._steps:
+            if step.stage == "objections" and step.check_all:
+                await step.check_all(request, [write])
+        return select_unconfirmed(write.objections, write.confirmed)
 
     async def foresee(
         self,
@@ -371,6 +451,7 @@ class Writes:
         plan: "RolloutPlan | None" = None,
         label: Label | None = None,
         key_edits: "tuple[KeyEdit, ...]" = (),
+        objections: Sequence[Objection] = (),
     ) -> list[Write]:
         writes: list[Write] = []
         later = self._after_bulk_checks[origin]
@@ -380,6 +461,8 @@ class Writes:
             writes.append(write)
 
         await self._background.for_each(commands, add)
+        if writes:
+            writes[0].objections = tuple(objections)
         for check_all in self._bulk_checks[origin]:
             await check_all(request, writes)
         return writes

@@ -92,7 +92,7 @@ class _Shared(TypedDict, total=False):
     backup_keep: int | None
     """Number of these backups to keep."""
     config_validation: Strictness | Literal["off", "warn", "error"] | None
-    """Check contents against their type and JSON Schema: off, warn or error."""
+    """Check the syntax of all contents, also of those that Nacos clients publish: off, warn or error."""
     config_history_days: int | None
     """Retention of configuration history, changes and the audit log."""
     config_history_count: int | None

@@ -341,8 +341,8 @@ class Settings:
         Strictness.OFF,
         parsers.parse_strictness,
         "off|warn|error",
-        "check contents against their type and JSON Schema: off, warn or error",
-        more="The types are JSON, XML, YAML, TOML and properties. Schemas need `nacos-core[schema]`",
+        "check the syntax of all contents, also of those that Nacos clients publish: off, warn or error",
+        more="The types are JSON, XML, YAML, TOML and properties. An attached schema is always enforced",
     )
     config_history_days: int = _CONFIGS.option(
         limits.HISTORY_DAYS,

@@ -116,7 +116,7 @@ def test_import_and_migrate_read_the_archives_of_real_programs(server, tmp_path,
         subprocess.run([*program, again, "导出"], cwd=tmp_path, check=True, capture_output=True)
     else:  # neither program is a requirement of the tests
         shutil.make_archive(str(tmp_path / "again"), "zip", tmp_path, "导出")
-    commands.ok("config", "import", again, "-n", "copy")
+    commands.ok("config", "import", again, "-n", "copy", "--force")
     commands.ok("migrate", again, "--namespace", "moved")
     assert [server.config.get("订单.yaml", group="支付", namespace=it).text for it in ("copy", "moved")] == ["a: 1"] * 2
 
@@ -124,7 +124,9 @@ def test_import_and_migrate_read_the_archives_of_real_programs(server, tmp_path,
 def test_import_that_lacks_a_listed_file_fails(server, tmp_path):
     data = pack({"G/first.yaml": "a: 1", ".metadata.yml": list_items("G/first.yaml", "G/gone")})
     (file := tmp_path / "part.zip").write_bytes(data)
-    printed = Commands(server.url).refused("config", "import", file)
+    assert "would leave out G/gone" in Commands(server.url).refused("config", "import", file)
+    assert server.config.get("first.yaml", group="G") is None
+    printed = Commands(server.url).refused("config", "import", file, "--force")
     assert "1 published\nnot published: gone G: .metadata.yml lists it, but" in printed
     assert printed.count("not published") == 1
     url = f"{server.url}/nacos/v3/console/cs/config/import"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import os
 import signal
 import socket
@@ -301,22 +300,13 @@ async def test_content_of_other_types_is_not_checked() -> None:
 
 
 @pytest.mark.thorough
-async def test_with_warnings_only_a_bad_schema_is_refused(caplog: pytest.LogCaptureFixture) -> None:
-    async with a_node(Strictness.WARN) as node:
-        await node.config.publish("a", '{"port": "x"}', type="json", schema=PORT)
-        assert caplog.record_tuples == [
-            (
-                "nacos_core.features.config.tasks.validation",
-                logging.WARNING,
-                "validation failed: the content of DEFAULT_GROUP/a does not conform to its schema: "
-                'at /port: value is not of type "integer" config=public/DEFAULT_GROUP/a',
-            )
-        ]
-        await node.config.publish("b", "1", type="json", schema=branching("allOf"))
-        assert caplog.messages[1:] == [
-            "validation failed: the content of DEFAULT_GROUP/b cannot be checked against its schema: "
-            "it takes more than 1 s of processor time config=public/DEFAULT_GROUP/b"
-        ]
+@pytest.mark.parametrize("strictness", [Strictness.OFF, Strictness.WARN])
+async def test_schema_is_enforced_whatever_the_option_says(strictness: Strictness) -> None:
+    async with a_node(strictness) as node:
+        with pytest.raises(ConfigRefused, match="does not conform to its schema"):
+            await node.config.publish("a", '{"port": "x"}', type="json", schema=PORT)
+        with pytest.raises(ConfigRefused, match="more than 1 s of processor time"):
+            await node.config.publish("b", "1", type="json", schema=branching("allOf"))
         with pytest.raises(ConfigRefused, match="cannot be used"):
             await node.config.publish("a", "{}", type="json", schema='{"type": 1}')
 

@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 
 WAYS = {
-    "request": "age secrets steps review traces faults protections validation orphans memory age-again version "
-    "receipt audit timing log",
-    "client": "secrets traces faults protections validation memory age-again version timing log",
-    "embedded": "secrets protections validation orphans memory version log",
+    "request": "age secrets objections steps review traces faults protections validation confirmation orphans "
+    "memory age-again version receipt audit timing log",
+    "client": "secrets traces faults protections validation confirmation memory age-again version timing log",
+    "embedded": "secrets protections validation confirmation orphans memory version log",
     "node": "orphans memory version log",
     "consequence": "review memory version log",
     "forwarded": "memory age-again",

@@ -109,14 +109,14 @@ def test_config_set_reads_arguments_files_and_stdin(tool: Tool) -> None:
     tool.run_ok("config", "set", "a", "grüß dich")
     assert tool.run_ok("config", "get", "a") == "grüß dich"
     (tool.folder / "b.yaml").write_text("a: 1\n")
-    done = tool.run("config", "set", "b", "--file", "b.yaml", "--type", "yaml", "--group", "G", "--namespace", "dev")
-    assert (done.returncode, done.stderr) == (0, "nacos-core config set: published, but there is no namespace dev\n")
+    tool.run_ok("namespace", "add", "dev")
+    tool.run_ok("config", "set", "b", "--file", "b.yaml", "--type", "yaml", "--group", "G", "--namespace", "dev")
     shown = tool.json("config", "get", "b", "--group", "G", "--namespace", "dev")
     assert (shown["content"], shown["type"], shown["isStale"]) == ("a: 1\n", "yaml", False)
     assert tool.run("config", "get", "b", "--group", "G", NACOS_CORE_NAMESPACE="dev").stdout == "a: 1\n"
     tool.run_ok("config", "set", "c", stdin="from\nstdin\n")
     assert tool.run_ok("config", "get", "c") == "from\nstdin\n"
-    tool.run_ok("config", "set", "c", "-", stdin="again")
+    tool.run_ok("config", "set", "c", "-", "--force", stdin="again")
     assert tool.run_ok("config", "get", "c") == "again"
     assert tool.run_ok("config", "remove", "c") == "done\n"
     gone = tool.run("config", "get", "c")

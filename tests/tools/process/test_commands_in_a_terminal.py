@@ -81,7 +81,7 @@ def test_corrections_and_mistakes_are_explained(start_thread, tmp_path: Path) ->
     assert refused.returncode == 1
     assert "'a b' contains ' '; allowed are letters, digits and - _ . :" in refused.stderr
     tool.run_ok("config", "export", "all.zip")
-    imported = tool.run("config", "import", "all.zip", "--namespace", "dev")
+    imported = tool.run("config", "import", "all.zip", "--namespace", "dev", "--force")
     assert (imported.returncode, imported.stdout) == (0, "1 published\n")
     assert "namespace dev did not exist, and was created" in imported.stderr
     assert [each["namespace"] for each in tool.json("namespace", "list")] == ["public", "dev"]

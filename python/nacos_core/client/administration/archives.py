@@ -8,12 +8,15 @@ from typing import IO, TYPE_CHECKING, Final
 from nacos_core.client.administration.files import check_binary, check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
 from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.places import Places
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Progress
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES, has_values
+from nacos_core.common.objections import Objection
+from nacos_core.domain.config.objections import object_to_omissions
 from nacos_core.errors import SettingsError
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.system.atomic_file import replace_atomically
@@ -67,15 +70,18 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
     has_templates = any(each.values.lower() not in ("", "false") for each in unpacked.configs)
     if has_templates and not await has_values(remote.admin):
         raise NotSupported(respell(f"{file} has templates, but {NO_VALUES}. Export it with --finished"))
+    await _object_for_nacos(remote, unpacked, policy)
     try:
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
     except ServerRefused as error:
         if error.code != _NAMESPACE_ABSENT:
             raise
         # Servers accept publishing to any namespace, but importing only into namespaces that were created.
+        unknown = [] if remote.has_confirmed("unknown-namespace") else await Places(remote).object_to_namespace()
+        await remote.settle([*unknown, *object_to_omissions(unpacked)])
         await Namespaces(remote).create(remote.namespace)
-        found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
         warn(f"namespace {remote.namespace} did not exist, and was created")
+        found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
     result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
     result.fail_data += _list_left_out(unpacked, result)
     warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))
@@ -85,6 +91,20 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
         names = f"{len(result.fail_data)} were not, such as {result.fail_data[0].data_id}"
         raise ServerRefused(f"{result.succ_count} configurations {published}, and {names}", data=result)
     return change
+
+
+async def _object_for_nacos(remote: Remote, unpacked: "Archive", policy: str) -> None:
+    """Check first in the place of Nacos, which leaves files out, and stops halfway."""
+    found = remote.select_unconfirmed(object_to_omissions(unpacked))
+    may_stop = policy == "abort" and bool(unpacked.configs) and not remote.has_confirmed("not-atomic")
+    if not (found or may_stop) or await remote.admin.identify() == "nacos-core":
+        return
+    if may_stop:
+        stored = {(each.group, each.data_id) async for each, _ in remote.configs.search()}
+        if first := next((each for each in unpacked.configs if (each.group, each.data_id) in stored), None):
+            text = f"{first.group}/{first.data_id} exists already, so Nacos would stop the import there"
+            found.append(Objection("not-atomic", text, "choose the policy skip or overwrite"))
+    await remote.settle(found)
 
 
 def _read_archive(file: Path) -> bytes:
@@ -113,7 +133,7 @@ def _unpack(content: bytes) -> "Archive":
 
 
 def _list_left_out(unpacked: "Archive", result: BulkResult) -> list[Name]:
-    """Return the configurations that Nacos and older servers mention only among the unrecognized files."""
+    """Return the configurations that Nacos mentions only among the unrecognized files."""
     mentioned = {each.get("itemName", "").rpartition(" ")[2] for each in result.unrecognized_data}
     reasons = {(each.group, each.data_id): each.why for each in unpacked.absent}
     reasons |= {(it.group, it.data_id): _UNREAD for it in unpacked.configs if f"{it.group}/{it.data_id}" in mentioned}

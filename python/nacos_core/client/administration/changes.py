@@ -11,7 +11,7 @@ from nacos_core.client.administration import effects, rollouts
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
-from nacos_core.client.administration.terms import AnyChange, Change, Terms, id_of, submittable
+from nacos_core.client.administration.terms import AnyChange, Change, Force, Terms, id_of, submittable
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
@@ -166,7 +166,7 @@ class Changes:
         """Return the request of a change with its revision and its difference. The audit log records ``reveal``."""
         return await self._remote.get(REQUEST_PATH, ShownRequest, id=await self._remote.find_request(id), reveal=reveal)
 
-    async def approve(self, id: AnyChange, *, revision: int, message: str = "", force: bool = False) -> ReviewRequest:
+    async def approve(self, id: AnyChange, *, revision: int, message: str = "", force: Force = False) -> ReviewRequest:
         """Approve the request of another person, if it still has the revision that ``review`` has shown."""
         return await self._edit("POST", "/approve", id, force=force, revision=revision, comment=message)
 
@@ -191,7 +191,7 @@ class Changes:
         return await self._edit("PUT", "", id, scheduledTime=0 if at is None else to_ms(at))
 
     async def _edit(
-        self, method: str, path: str, id: AnyChange, *, force: bool = False, **fields: object
+        self, method: str, path: str, id: AnyChange, *, force: Force = False, **fields: object
     ) -> ReviewRequest:
         number, remote = await self._remote.find_request(id), self._remote.on({"force": force})
         edited = decode(await remote.send(method, REQUEST_PATH + path, id=number, **fields), ReviewRequest)

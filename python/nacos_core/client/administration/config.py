@@ -146,8 +146,10 @@ class Configurations(ConfigClient):
     ) -> Change[str]:
         """Publish as an operator: with terms, an id and warnings. The details are the MD5.
 
-        The other arguments are those of ``publish``, but ``cas_md5`` also fails if the configuration was removed.
-        For many configurations, use ``apply``.
+        The other arguments are those of ``publish``. For many configurations, use ``apply``.
+
+        Raises:
+            Objected: the write looks like a mistake, and ``force`` has not confirmed that.
         """
         from nacos_core.client.administration.one_config import Publication
         from nacos_core.domain.config.rules import known_type
@@ -220,7 +222,7 @@ class Configurations(ConfigClient):
             CasMismatch: the configuration has changed meanwhile.
         """
         from nacos_core.client.administration.effects import list_earlier
-        from nacos_core.client.administration.promotion import foresee_promotion, open_sides
+        from nacos_core.client.administration.promotion import foresee_promotion, object_to_secrets, open_sides
         from nacos_core.client.administration.remote import ask
 
         if isinstance(keys, str) or not (keys or missing):
@@ -236,6 +238,7 @@ class Configurations(ConfigClient):
             return Change("", "unchanged", shown, meetings=await foresee())
         if confirm and not await ask(confirm, shown):
             raise ConfigRefused("nothing was copied")
+        await remote.on(terms, has_steps=True).settle(object_to_secrets(shown))
         if dry_run:
             return Change("", "checked", shown, meetings=await foresee())
         if await self.stored(data_id, group=group) != base:  # the condition would pass after a removal
@@ -272,10 +275,11 @@ class Configurations(ConfigClient):
         progress: Progress | None = None,
         **terms: Unpack[Terms],
     ) -> Change["BulkResult"]:
-        """Publish the configurations of an archive. ``policy`` decides on those that exist.
+        """Publish the configurations of an archive, all or nothing. ``policy`` decides on those that exist.
 
         Raises:
-            ServerRefused: if some were not published, its ``data`` is the ``BulkResult``.
+            Objected: it would leave files out, or a content looks like a mistake.
+            ServerRefused: if some were not published after all, its ``data`` is the ``BulkResult``.
         """
         from nacos_core.client.administration import archives
 
@@ -320,6 +324,7 @@ class Configurations(ConfigClient):
 
         Raises:
             PlanRefused: the plan has errors, or was not confirmed.
+            Objected: it would undo a change on the server, or looks like another mistake.
         """
         from nacos_core.client.administration.folders.apply import Run
 

@@ -10,6 +10,7 @@ from nacos_core.client.administration.remote import CHANGE_PATH, encode
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound
 from nacos_core.client.http.api import AdminApi
+from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.results.meetings import Forecast
 
@@ -21,9 +22,7 @@ _PART_BYTES_MAX: Final = 8 * 1024 * 1024
 _KINDS: Final = ("values", "publish", "remove")
 
 
-async def foresee(
-    admin: AdminApi, changes: dict[str, Any], at: datetime | None, **flags: bool | None
-) -> Forecast | None:
+async def foresee(admin: AdminApi, changes: dict[str, Any], at: datetime | None, **flags: object) -> Forecast | None:
     """Return the forecast for changes in the form of an apply; None if the server is Nacos, or an older version.
 
     Args:
@@ -32,7 +31,7 @@ async def foresee(
     """
     later = {} if at is None else encode(review="scheduled", reviewAt=at, changeMessage="forecast")
     meetings: dict[tuple[str, str], Meeting] = {}
-    is_unchanged, refusal = True, ""
+    is_unchanged, refusal, objections = True, "", list[Objection]()
     for part in _split(changes):
         try:
             answer = await admin.send_json(
@@ -42,8 +41,9 @@ async def foresee(
             return None
         found = decode(answer, Forecast)
         meetings |= {(each.id, each.item): each for each in found.meetings}
+        objections += (each for each in found.objections if each not in objections)
         is_unchanged, refusal = is_unchanged and found.is_unchanged, refusal or found.refusal
-    return Forecast(is_unchanged, list(meetings.values()), refusal)
+    return Forecast(is_unchanged, list(meetings.values()), refusal, objections)
 
 
 def _split(changes: dict[str, Any]) -> Iterator[dict[str, list[Any]]]:

@@ -5,11 +5,10 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple, Unpack
 
 from nacos_core.client.administration import effects
-from nacos_core.client.administration.notes import describe_formal_change, respell
+from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
-from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.client.spelling import option
+from nacos_core.client.errors import NotFound
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
@@ -123,10 +122,7 @@ class GrayReleases:
         else:
             type = known_type(type) if type else ""
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
-        async with effects.checking_syntax(remote, key, content, type, is_encrypted=bool(encrypted_data_key)):
-            await _write(remote, "POST", "", key, **form)
-        if values is None and not remote.receipts:  # a receipt would have this warning
-            await effects.warn_if_unfilled(remote, key, content, rule.name)
+        await _write(remote, "POST", "", key, **form)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         is_new = all(each.release.gray_name != rule.name for each in releases)
         return remote.conclude(ChangedRelease(rule.name, md5, is_new))
@@ -138,22 +134,13 @@ class GrayReleases:
         name: str | None = None,
         *,
         group: str = DEFAULT_GROUP,
-        overwrite: bool = False,
         **terms: Unpack[Terms],
     ) -> Change[ChangedRelease]:
-        """Make the content of a release the formal version for all clients.
-
-        Args:
-            name: None for the only release.
-            overwrite: also if the formal version has changed during the release.
-        """
+        """Make the content of a release the formal version for all clients. None is the only release."""
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = await _find_running(remote, key, name)
-        if (change := describe_formal_change(found)) and not overwrite:
-            remedy = option("See `config history`, then use --force", "See config.history, then use overwrite=True")
-            raise ServerRefused(f"{change}; a promotion would undo that. {remedy}")
         name, md5 = found.release.gray_name, found.version.md5
-        await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5, keepBase=not overwrite)
+        await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5)
         return remote.conclude(ChangedRelease(name, md5))
 
     @submittable

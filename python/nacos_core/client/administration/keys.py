@@ -204,7 +204,8 @@ class Keys:
             if not (is_newer and error.code == _INVALID and await self._is_0_6(data_id, group)):
                 raise
             return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
-        warn(*map(respell, done.warnings))
+        others = (str(each) for each in done.objections if "key" not in each.arguments)  # those are warnings too
+        warn(*map(respell, (*done.warnings, *others)))
         if done.state in ("unchanged", "checked"):
             return Change("", done.state, done, meetings=tuple(done.meetings))
         change = remote.conclude(done, done.change_id)

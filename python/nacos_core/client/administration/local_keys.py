@@ -24,6 +24,7 @@ from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.admission import check_edits
 from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import Edited, edit_keys
+from nacos_core.formats.keys.objections import list_objections
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.masking.hiding import hidden_difference
@@ -60,25 +61,32 @@ class LocalKeys:
         self._kind = await self._remote.admin.identify()
         await self._require_condition(self._kind)
         await self._refuse_reversal(terms)
-        began_at = anyio.current_time()
+        remote, began_at = self._remote.on(terms, has_steps=True), anyio.current_time()
         for number in range(ATTEMPTS_COUNT_MAX):
             if number:
                 await anyio.sleep(_choose_pause(anyio.current_time() - began_at))
             with suppress(CasMismatch):
-                return await self._attempt(wanted, terms, is_dry_run=is_dry_run)
+                return await self._attempt(wanted, remote, is_dry_run=is_dry_run)
         attempts = f"each of {ATTEMPTS_COUNT_MAX} attempts"
         raise CasMismatch(f"other writers have changed {self._data_id} during {attempts}: repeat the change later")
 
-    async def _attempt(self, wanted: KeysRequest, terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
+    async def _attempt(self, wanted: KeysRequest, remote: Remote, *, is_dry_run: bool) -> Change[KeysChanged]:
         base = await self._read_stored()
         before = await self._parse(base)
         edited = await run_sync(lambda: edit_keys(before, wanted.edits, wanted.items, is_exact=wanted.exact))
         shown = await run_sync(self._describe, before, edited)
+        objections = list_objections((remote.namespace, self._group, self._data_id), edited.warnings)
+        if is_dry_run:
+            shown.objections = remote.select_unconfirmed(objections)
+        else:
+            await remote.settle(objections)
+            shown.coded_warnings = [each for each in edited.warnings if not each.needs_consent]
+            shown.warnings = [each.text for each in shown.coded_warnings]
         if is_dry_run or not edited.changed:
             warn(*map(respell, shown.warnings))
             state: Final = "checked" if edited.changed else "unchanged"
             return Change("", state, replace(shown, state=state))
-        done = await self._publish(base, edited.content.stored.content, terms)
+        done = await self._publish(base, edited.content.stored.content, remote.terms)
         if self._kind != "nacos-core":
             await self._check_stored(edited)
         warn(*map(respell, shown.warnings))

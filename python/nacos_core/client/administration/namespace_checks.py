@@ -1,7 +1,6 @@
 """The checks of ``doctor`` for the namespace of a client, and for listeners in a wrong one."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Final
 
 from nacos_core.client.administration.namespaces import Namespaces
@@ -40,21 +39,9 @@ async def _judge(remote: Remote) -> tuple[Outcome, str]:
     except NotFound as error:
         if await places.is_denied():
             return "problem", f"this user has no permission in {namespace}: correct the id, or give the user one"
-        if await _is_used(remote):
+        if await places.is_used():
             return "note", f"{error}: it is in use, but `nacos-core namespace add {namespace}` has not created it"
         return "problem", f"{error} (clients name its id, which `nacos-core namespace list` shows)"
     except NacosCoreError as error:
         return "note", f"{namespace} was not checked: {error}"
     return "ok", f"{namespace} exists"
-
-
-async def _is_used(remote: Remote) -> bool:
-    """Return whether the client's namespace has configurations or services, as far as the user may see."""
-    namespace = remote.namespace
-    with suppress(NacosCoreError):
-        if [each async for each in remote.configs.search(count=1)]:
-            return True
-    with suppress(NacosCoreError):
-        path = "/nacos/v3/admin/ns/service/list"
-        return bool((await remote.send("GET", path, namespaceId=namespace, pageNo=1, pageSize=1))["totalCount"])
-    return False

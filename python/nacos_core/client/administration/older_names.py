@@ -5,7 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nacos_core.client.administration import effects, rollouts
+from nacos_core.client.administration import rollouts
 from nacos_core.client.administration.remote import Remote, name_override
 from nacos_core.client.administration.rollouts import ROLLOUT_PATH, Status
 from nacos_core.client.administration.terms import Change, Terms, submittable
@@ -14,7 +14,6 @@ from nacos_core.client.errors import NotFound
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.domain.config.rules import known_type
-from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.results.applies import ApplyDetails, ApplySummary
 from nacos_core.results.reviews import ReviewRequest
 from nacos_core.results.rollouts import RolloutStatus
@@ -62,8 +61,6 @@ class OlderNames:
         started = await remote.post(
             f"{ROLLOUT_PATH}/checked" if has_checks else ROLLOUT_PATH, RolloutStatus, values=values, **form
         )
-        if values is None:
-            await effects.warn_if_unfilled(remote, key, content, RELEASE)
         return replace(remote.conclude(started, started.change_id), state="running", details=started)
 
     async def steer_rollout(self, data_id: str, group: str, order: str) -> RolloutStatus:

@@ -8,17 +8,18 @@ import anyio.to_thread
 import msgspec
 
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import respell
+from nacos_core.client.administration.places import Places
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import AnyChange, Change, id_of
 from nacos_core.client.answers import decode
 from nacos_core.client.config import ConfigClient
-from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, ServerRefused
 from nacos_core.common.items import Page
-from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER
-from nacos_core.domain.config import warnings
-from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.domain.values.references import find_reference, list_references
+from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER, Key
+from nacos_core.common.objections import Objection
+from nacos_core.domain.config import objections
+from nacos_core.domain.values.references import list_references
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of, type_of_name
 from nacos_core.formats.difference import content_name, unified
@@ -27,6 +28,7 @@ from nacos_core.results.config import AttachedSchema, Delivery, HistoryEvent, Li
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
 _CHANGES: Final = "/nacos/v3/console/cs/history/versions"
 _EVENTS: Final = "/nacos/v3/admin/cs/history/list"
+_PAIR: Final = "/nacos/v3/console/cs/history/pair"
 VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
 
 
@@ -120,7 +122,7 @@ class OneConfig:
         old_version, old_name = await self._name_version(old)
         new_version, new_name = await self._name_version(new)
         query = {"old": old_version, "new": new_version, "secrets": "reveal" if reveals else "hide"}
-        pair = await self._remote.send("GET", effects.PAIR_PATH, **self._key, **query)
+        pair = await self._remote.send("GET", _PAIR, **self._key, **query)
         before, after = (pair[side]["content"] if pair[side] else "" for side in ("old", "new"))
         return unified(before, after, old_name, new_name, reveals=reveals)
 
@@ -133,58 +135,45 @@ class OneConfig:
         return version, content_name(self._data_id, event_id, operation)
 
     async def publish(self, wanted: Publication) -> Change[str]:
-        """Publish a version, and warn of all that keeps it from its clients."""
-        if wanted.cas_md5:
-            self._remote.headers[KEEP_BASE_HEADER] = "true"
-        if self._remote.steps:
-            return await self._publish_in_steps(wanted)
+        """Publish a version."""
         remote = self._remote
-        is_nacos = not remote.review and await self._plain._requests.is_nacos()
-        sent, losses = await self._keep_attributes(wanted) if is_nacos else (wanted, [])
-        version = msgspec.structs.asdict(sent)
-        is_encrypted = bool(wanted.encrypted_data_key)
-        async with effects.checking_syntax(remote, self._key, wanted.content, wanted.type, is_encrypted=is_encrypted):
-            md5 = await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
-        warn(*losses)
-        if not remote.receipts:
-            await self._find_warnings(wanted, sent.type)
-        return remote.conclude(md5)
+        if wanted.cas_md5:
+            remote.headers[KEEP_BASE_HEADER] = "true"
+        if remote.steps:
+            return await self._publish_in_steps(wanted)
+        if not remote.review and await self._plain._requests.is_nacos():
+            wanted = await self._prepare_for_nacos(wanted)
+        version = msgspec.structs.asdict(wanted)
+        return remote.conclude(
+            await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
+        )
 
-    async def _keep_attributes(self, wanted: Publication) -> tuple[Publication, list[str]]:
-        """Add the omitted attributes, which Nacos would reset. Also return a warning for those that are unknown."""
+    async def _prepare_for_nacos(self, wanted: Publication) -> Publication:
+        """Add the omitted attributes, which Nacos would reset. Object in its place, because it accepts everything."""
         kept: dict[str, str | None] = {"type": type_of_name(self._data_id)}
-        losses = []
+        key, old, found = (self._remote.namespace, self._group, self._data_id), "", list[Objection]()
         try:
-            if found := await read_stored(self._remote, self._data_id, self._group):
-                kept = {"type": found.type or kept["type"], "description": found.description, "schema": found.schema}
+            if stored := await read_stored(self._remote, self._data_id, self._group):
+                kept = {"type": stored.type or kept["type"], "description": stored.description, "schema": stored.schema}
+                old = stored.content
+            elif key[0] != DEFAULT_NAMESPACE and not self._remote.has_confirmed("unknown-namespace"):
+                found += await Places(self._remote).object_to_namespace()
         except NacosCoreError as error:
             unknown = ["type", "description"]
             with suppress(NacosCoreError):  # clients get the type without the admin API, but the user may only write
                 config = await self._plain.get(self._data_id, group=self._group)
                 kept["type"], unknown = (kept["type"], []) if config is None else (config.type, ["description"])
-            if lost := " and the ".join(name for name in unknown if getattr(wanted, name) is None):
-                losses.append(f"Nacos resets the {lost} of {self._data_id}, which could not be read: {error}")
+                old = config.content if config else ""
+            needs_login = isinstance(error, AccessDenied) and error.is_anonymous and "type" in unknown  # also to write
+            if not needs_login and (lost := [name for name in unknown if getattr(wanted, name) is None]):
+                text = f"Nacos would reset the {' and the '.join(lost)} of {key[2]}, which could not be read ({error})"
+                found.append(Objection("loses-attributes", text, f"give --{' and --'.join(lost)}", "/".join(key)))
         omitted = {name: text for name, text in kept.items() if getattr(wanted, name) is None}
-        return msgspec.structs.replace(wanted, **omitted), losses
-
-    async def _find_warnings(self, wanted: Publication, type: str | None) -> None:
-        """Look for the main warnings in place of Nacos or an older server."""
-        if wanted.schema or wanted.type:
-            await self._warn_if_unenforced(wanted)
-        if wanted.values is None:
-            await effects.warn_if_unfilled(self._remote, self._key, wanted.content)
-        await effects.warn_of_releases(self._remote, self._key)
-        if not (wanted.encrypted_data_key or find_reference(wanted.content)):
-            type = wanted.type or format_of(self._data_id, type or DEFAULT_TYPE)
-            warn(*await effects.check_syntax(self._data_id, type, wanted.content))
-
-    async def _warn_if_unenforced(self, wanted: Publication) -> None:
-        try:
-            if why := (await self.read_schema()).why_not_enforced:
-                warn(warnings.describe_unenforced(self._data_id, why))
-        except NacosCoreError as error:  # the publication has succeeded
-            if wanted.schema:
-                warn(f"cannot tell whether the server enforces the schema: {error}")
+        if not wanted.encrypted_data_key:
+            type = wanted.type or format_of(self._data_id, kept["type"] or DEFAULT_TYPE)
+            found += await _object_to_content(key, type, wanted, old)
+        await self._remote.settle(found)
+        return msgspec.structs.replace(wanted, **omitted)
 
     async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
         if wanted.create_only and wanted.cas_md5:
@@ -204,10 +193,7 @@ class OneConfig:
         version = encode(content=wanted.content, type=wanted.type or "", encryptedDataKey=wanted.encrypted_data_key)
         attributes = described | encode(schema=wanted.schema, values=wanted.values)
         item = {**version, **condition, "attributes": attributes}
-        change = await self._roll_out("publish", current, item, keeps_base=bool(wanted.cas_md5 or wanted.create_only))
-        if wanted.values is None:
-            await effects.warn_if_unfilled(self._remote, self._key, wanted.content, RELEASE)
-        return change
+        return await self._roll_out("publish", current, item, keeps_base=bool(wanted.cas_md5 or wanted.create_only))
 
     async def _refuse_mismatch(self, *, exists: bool) -> None:
         """Raise ``CasMismatch`` with the last change, unless the configuration has never existed."""
@@ -252,6 +238,7 @@ class OneConfig:
         if not attributes["schema"].strip():  # a rollback keeps a later schema
             del attributes["schema"]
         version = {name: old[name] for name in ("content", "type", "encryptedDataKey")}
+        self._remote.accept("replaces-content")  # the server cannot tell this from a typed content
         return await self._roll_out("publish", current, version | {"attributes": attributes})
 
     async def _roll_out(
@@ -262,13 +249,25 @@ class OneConfig:
 
     async def _read_shown(self, event: dict[str, Any]) -> Any:
         name = f"{'after' if event['operation'] == 'I' else 'before'}:{event['id']}"
-        return (await self._remote.send("GET", effects.PAIR_PATH, **self._key, new=name))["new"]
+        return (await self._remote.send("GET", _PAIR, **self._key, new=name))["new"]
 
     async def _read_current(self) -> Any:
         """Return the current version; None if there is none, or if the server lacks the route and so also steps."""
         with suppress(NotFound):
             return await self._admin.request("GET", VERSION_PATH, self._key)
         return None
+
+
+async def _object_to_content(key: Key, type: str, wanted: Publication, old: str) -> list[Objection]:
+    from nacos_core.client.administration.folders.validation import find_syntax_error  # it takes long to import
+
+    found = [] if wanted.cas_md5 else list(objections.object_to_line(key, type, wanted.content, old))
+    if wanted.content != old and (why := await find_syntax_error(type, wanted.content)):
+        found.append(objections.object_to_syntax(key, type, why))
+    if wanted.schema:
+        text = f"the schema of {key[2]} would check nothing, because Nacos enforces no schemas"
+        found.append(Objection("schema-unenforced", text, "omit it", "/".join(key)))
+    return found
 
 
 def _list_references(version: dict[str, Any]) -> set[str]:

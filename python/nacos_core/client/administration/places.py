@@ -15,6 +15,8 @@ from nacos_core.client.errors import AccessDenied, NotSupported
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.session import Session
 from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.common.objections import Objection
+from nacos_core.domain.config.objections import object_to_namespace
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries, Place, Waiting
 
@@ -61,6 +63,24 @@ class Places:
         """Return a text if the client's namespace does not exist. The list omits those without a permission, too."""
         missing = await explain_missing(self._remote, self._remote.namespace)
         return "" if missing and await self.is_denied() else missing
+
+    async def object_to_namespace(self) -> list[Objection]:
+        """Return the objection to a write if the client's namespace was not created, and is not in use."""
+        missing = await self.explain_missing_namespace()
+        return [object_to_namespace(self._remote.namespace, missing)] if missing and not await self.is_used() else []
+
+    async def is_used(self) -> bool:
+        """Return whether the client's namespace has configurations or services, as far as the user may see."""
+        remote = self._remote
+        with suppress(NacosCoreError):
+            if [each async for each in remote.configs.search(count=1)]:
+                return True
+        with suppress(NacosCoreError):
+            path = "/nacos/v3/admin/ns/service/list"
+            return bool(
+                (await remote.send("GET", path, namespaceId=remote.namespace, pageNo=1, pageSize=1))["totalCount"]
+            )
+        return False
 
     async def is_denied(self) -> bool:
         """Return whether the user is known to have no permission in the client's namespace."""
@@ -144,6 +164,8 @@ class BlockingPlaces(FoundPart[Places]):
     """The methods of ``Places`` for any thread."""
 
     explain_missing_namespace = blocking(Places.explain_missing_namespace)
+    object_to_namespace = blocking(Places.object_to_namespace)
+    is_used = blocking(Places.is_used)
     is_own_server = blocking(Places.is_own_server)
     is_denied = blocking(Places.is_denied)
     explain_listeners = blocking(Places.explain_listeners)

@@ -19,6 +19,7 @@ from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import namespace_of
+from nacos_core.common.objections import Objection
 from nacos_core.errors import CasMismatch, SettingsError
 from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
@@ -53,6 +54,13 @@ async def foresee_promotion(
         return ()
     warn(*map(respell, list_warnings(meetings)))
     return tuple(meetings)
+
+
+def object_to_secrets(shown: KeyPromotion) -> list[Objection]:
+    """Object to a promotion that gives the target a password of the source."""
+    keys = ", ".join(each.key for each in shown.keys if MASK in (each.source or ""))
+    text, remedy = f"the target would get a secret of the source with {keys}", "set its own with `config key set`"
+    return [Objection("copies-secret", text, remedy)] if keys else []
 
 
 @asynccontextmanager
@@ -113,8 +121,6 @@ class Sides:
         if is_mask_known:
             compare = partial(hidden_difference, old.content, result.content, pair.format, data_id)
             shown.difference = await anyio.to_thread.run_sync(compare, data_id, f"{data_id}, promoted")
-        if secrets := [each.key for each in shown.keys if MASK in (each.source or "")]:
-            warn(f"the target gets a secret of the source with {', '.join(secrets)}")
         if result.is_template and not old.values:
             warn(f"{data_id} becomes a template, which the values of {self._target.namespace} fill in")
         return Planned(shown, old, result)

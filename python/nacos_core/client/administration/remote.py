@@ -1,16 +1,16 @@
 """The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
 
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import suppress
 from copy import copy
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, Self, get_args
 from urllib.parse import urlencode
 
 from nacos_core.client.administration.notes import respell, warn
-from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Steps, Terms, id_of
+from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Force, Steps, Terms, id_of
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported, Objected, ServerRefused
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.spelling import option
@@ -18,6 +18,7 @@ from nacos_core.client.threads import run_callback
 from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.items import Items, Page
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
+from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
 from nacos_core.common.suggestions import guess_of
 from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import SettingsError
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
 _WARNINGS_SHARE: Final = 0.5
-"""Of the timeout, for which a server may look for warnings. A slow check must not hide that a write has succeeded."""
+"""Of the timeout, for which a server may look for objections, and again for warnings."""
 
 
 class Remote:
@@ -102,8 +103,8 @@ class Remote:
             if not has_steps:
                 raise SettingsError("this kind of change cannot be made in steps")
             other.steps = (steps if isinstance(steps, Steps) else Steps(steps))._to_fields()
-        other.headers = {FORCE_HEADER: "true"} if terms.get("force") else {}
-        other.headers[RECEIPT_HEADER] = str(round(_WARNINGS_SHARE * min(self.admin.timeout_seconds, 60) * 1000))
+        other.headers = {RECEIPT_HEADER: str(round(_WARNINGS_SHARE * min(self.admin.timeout_seconds, 60) * 1000))}
+        other.accept(*_read_force(terms.get("force")))
         other.receipts = []
         checked: dict[ServerAddress, dict[str, str]] = {}
 
@@ -112,8 +113,43 @@ class Remote:
                 checked[server] = await Remote(self.admin.at(server), self.namespace)._encode_review(other.review)
             return other.headers | checked.get(server, {})
 
-        other.admin = self.admin.with_headers(find_headers, other.keep_receipt)
+        other.admin = self.admin.with_headers(find_headers, other.keep_receipt, other.insist)
         return other
+
+    def accept(self, *codes: str) -> None:
+        """Confirm the objections with these codes in all further requests of this write."""
+        if codes:
+            self.headers[FORCE_HEADER] = ",".join(sorted({*self._confirmed, *codes}))
+
+    @property
+    def _confirmed(self) -> list[str]:
+        return self.headers[FORCE_HEADER].split(",") if FORCE_HEADER in self.headers else []
+
+    def has_confirmed(self, code: ObjectionCode) -> bool:
+        """Return whether this write has confirmed the objections with a code."""
+        return is_confirmed(code, self._confirmed)
+
+    def select_unconfirmed(self, objections: Iterable[Objection]) -> list[Objection]:
+        """Return the objections that this write has not confirmed."""
+        return [each for each in objections if not self.has_confirmed(each.code)]
+
+    async def settle(self, objections: Iterable[Objection]) -> None:
+        """Return once all objections are confirmed. Raise ``Objected`` otherwise."""
+        if unconfirmed := self.select_unconfirmed(objections):
+            force = self.terms.get("force")
+            if not callable(force) or not await ask(force, unconfirmed):
+                raise Objected(unconfirmed) from None
+            self.accept(*(each.code for each in unconfirmed))
+
+    async def insist[Answer](self, send: Callable[[], Awaitable[Answer]]) -> Answer:
+        """Send a request, and again after each confirmation. Its conditions stay, so no question makes it outdated."""
+        while True:
+            try:
+                return await send()
+            except Objected as error:
+                if not self.select_unconfirmed(error.objections):  # a proxy has dropped the header
+                    raise
+                await self.settle(error.objections)
 
     def keep_receipt(self, data: object) -> None:
         """Note what the server has said about a write."""
@@ -245,6 +281,18 @@ def name_override(terms: Terms) -> Terms:
     note = f" (override: {reason})"
     room_count = MESSAGE_CHARACTERS_MAX - len(note)
     return terms | {"message": message[:room_count] + note if message and room_count > 0 else reason}
+
+
+def _read_force(force: Force | None) -> Collection[str]:
+    """Return the codes that are confirmed from the start."""
+    if not force or callable(force):
+        return ()
+    if force is True:
+        return (ALL,)
+    known = get_args(ObjectionCode.__value__)
+    if isinstance(force, str) or not isinstance(force, Collection) or any(each not in known for each in force):
+        raise SettingsError(f"force must be True, a function, or a list with codes of objections, got {force!r}")
+    return force
 
 
 def _read_review(terms: Terms) -> dict[str, str]:

@@ -1,6 +1,6 @@
 """The arguments and the result that all changes of configurations, values and AI resources have."""
 
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from datetime import datetime
 from functools import wraps
 from typing import Any, Final, Literal, Protocol, TypeAlias, TypedDict, TypeVar
@@ -11,6 +11,7 @@ from nacos_core.client.administration.notes import collect_warnings, respell, wa
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.client.http.confirmation import requiring_confirmation
 from nacos_core.common.meetings import Meeting
+from nacos_core.common.objections import Objection, ObjectionCode
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
@@ -20,6 +21,8 @@ Progress: TypeAlias = Callable[[int, int | None], object]
 """Gets how much is done, and the total; None if that is unknown."""
 Confirm: TypeAlias = Callable[[Shown], bool | Awaitable[bool]]
 """Gets a plan, and returns whether it is to be applied."""
+type Force = bool | Collection[ObjectionCode] | Confirm[Sequence[Objection]]
+"""Confirms all objections, those with some codes, or those for which a function returns True."""
 
 SUBMITTED: Final = 20202
 """The code with which a server has stored a change for a review or a later time."""
@@ -110,8 +113,8 @@ class Terms(TypedDict, total=False):
     """Make the change at this time, after its review if it has one. Without a zone, the time is local."""
     steps: Steps | Sequence[int] | None
     """Give it to the clients in steps, and take it back if they fail."""
-    force: bool
-    """Go on although a value does not fit its place in a template, or a content in steps does not parse."""
+    force: Force
+    """Confirm the objections to the write (objections.md). It skips neither a review nor a right."""
 
 
 class Scope(TypedDict, total=False):
@@ -126,11 +129,11 @@ class Scope(TypedDict, total=False):
     reveal: bool
     """Show secrets in the differences. The audit log records this."""
     check: bool
-    """False skips the checks of types and schemas. The server may still make them."""
+    """False skips the checks of the contents. The server still enforces schemas."""
     line_ends: str
     """``auto`` or ``exact``."""
     stop_on_drift: bool
-    """It is an error to undo a change that was made on the server since the last apply."""
+    """It is an error, and no objection, to undo a change that was made on the server, also if Nacos cannot tell."""
     accept_drift: str
     """Undo the changes with this ``drift.code`` of a plan."""
     progress: Progress | None
@@ -155,7 +158,7 @@ class Change[Details](msgspec.Struct, frozen=True):
     note: str = ""
     """What the server says about that request."""
     warnings: tuple[str, ...] = ()
-    """What limits its effect, such as a gray release or a content that does not parse."""
+    """What limits its effect, such as a gray release."""
     cluster: str = ""
     """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
     meetings: tuple[Meeting, ...] = ()

@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import Unpack
 
 from nacos_core.client import values
-from nacos_core.client.administration import effects, rollouts
+from nacos_core.client.administration import rollouts
 from nacos_core.client.administration.notes import describe_setting, respell, warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
@@ -58,13 +58,10 @@ class Values:
         if not isinstance(text, str):  # None would remove it
             raise SettingsError(f"a value must be a text, got a {type(text).__name__}")
         if not secret:
-            await self._check_plain(name, text)
+            await self._check_plain(name)
             return await self._change(name, {"value": text}, revision, dry_run, terms)
         if not text.strip():  # as from a variable that a pipeline has not set
             raise SettingsError("the secret is blank; nothing was changed")
-        if "#{" in text or "}" in text.partition("${")[2]:
-            why = "Spring applications take a part of this secret for a placeholder or an expression"
-            warn(f"{why}: if they use it, choose one without braces")
         return await self._change(name, {"value": text, "secret": True}, revision, dry_run, terms)
 
     async def share(
@@ -108,15 +105,11 @@ class Values:
         _check_dry_run(remote, dry_run)
         return await extract(remote, Choice.of(only, skip, rename or {}), confirm, is_dry_run=dry_run)
 
-    async def _check_plain(self, name: str, text: str) -> None:
-        from nacos_core.formats.masking import hiding  # it takes long to import
-
+    async def _check_plain(self, name: str) -> None:
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write
             if (await values.read_value(self._remote.admin, self._namespace, name)).value.is_secret:
                 remedy = option(f"`{describe_setting(self._namespace, name)}`", "secret=True")
                 raise SettingsError(f"{name} is a secret: use {remedy}")
-        if text and hiding.hide_value(name, text) != text:
-            warn(respell(f"{name} looks like a secret, but is a plain value: use --secret"))
 
     @submittable
     async def _change(
@@ -132,10 +125,6 @@ class Values:
         fields = encode(**wanted, revision=revision, changeMessage=remote.message or None, dryRun=dry_run or None)
         write = values.remove_value if wanted == {"value": None} else values.set_value
         done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
-        if "sharedWith" not in wanted and (done.apply_id is not None or dry_run):
-            warn(*done.warnings)
-            if not remote.receipts and not done.meetings:
-                warn(*effects.describe_hidden(done.users))
         if done.apply_id is None:
             warn(*map(respell, list_warnings(done.meetings)))
             is_checked = dry_run and not done.is_unchanged

@@ -51,6 +51,8 @@ _QUERY_BYTES_MAX: Final = 4096
 FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
 ReadBody: TypeAlias = Callable[["Response"], Awaitable[Any]]
 """Reads a successful response that is not JSON."""
+type Insist = Callable[[Callable[[], Awaitable[Any]]], Awaitable[Any]]
+"""Sends a request again if its objections get confirmed."""
 Result = TypeVar("Result")
 _Send: TypeAlias = Callable[[ServerAddress, Request], Awaitable[Result]]
 
@@ -91,6 +93,7 @@ class AdminApi:
         self._confirms = True
         self._find_headers: FindHeaders | None = None
         self._on_receipt: OnReceipt | None = None
+        self._insist: Insist | None = None
         self._silence_seconds = max(timeout_seconds, answer_seconds)
         self._http = HttpClient(
             tls,
@@ -127,10 +130,12 @@ class AdminApi:
         other.dialect = dialect
         return other
 
-    def with_headers(self, find_headers: FindHeaders, on_receipt: OnReceipt | None = None) -> Self:
-        """Return a copy that adds headers to each request, and passes on the receipts of writes."""
+    def with_headers(
+        self, find_headers: FindHeaders, on_receipt: OnReceipt | None = None, insist: Insist | None = None
+    ) -> Self:
+        """Return a copy that adds headers to each request, and passes on receipts and objections."""
         other = copy.copy(self)
-        other._find_headers, other._on_receipt = find_headers, on_receipt
+        other._find_headers, other._on_receipt, other._insist = find_headers, on_receipt, insist
         return other
 
     async def request(
@@ -209,6 +214,10 @@ class AdminApi:
             OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
+        send = partial(self._send_logged_in, request, read_body)
+        return await (send() if self._insist is None else self._insist(send))
+
+    async def _send_logged_in(self, request: Request, read_body: ReadBody | None) -> Any:
         send = partial(self._send_to, read_body=read_body)
         try:
             return await self._deliver(request, send)

@@ -107,10 +107,12 @@ class Fallback:
         self, type: str, fields: object, response_type: type[Response], options: Fields
     ) -> Response:
         remote = self._remote
-        if remote and type in _ADMIN_METHODS:
-            options |= {"more_headers": remote.headers | (options.get("more_headers") or {})}
-        response = await Session.request(self._session, type, fields, response_type, **options)
-        if remote and response.change is not None:
+        send = partial(Session.request, self._session, type, fields, response_type)
+        if remote is None or type not in _ADMIN_METHODS:
+            return await send(**options)
+        own_headers = options.pop("more_headers", None) or {}
+        response = await remote.insist(lambda: send(**options, more_headers=remote.headers | own_headers))
+        if response.change is not None:
             remote.keep_receipt(response.change)
         return response
 

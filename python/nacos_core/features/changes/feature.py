@@ -6,7 +6,7 @@ from typing import Final
 
 from nacos_core.features.changes.api import applies, changes, keys, planned, receipts
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.writes import Step
+from nacos_core.server.writes import Step, has_no_own_writer
 
 
 def _open(host: Host) -> None:
@@ -14,7 +14,7 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=receipts.passes_batch)
+    yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=has_no_own_writer)
 
 
 FEATURE: Final = Feature(endpoints=[changes, applies, planned], open=_open, steps=_steps)

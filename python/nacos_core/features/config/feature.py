@@ -1,7 +1,6 @@
 """Configurations, with history, gray releases, schemas and quotas."""
 
 from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from nacos_core.common.strictness import Strictness
@@ -42,12 +41,11 @@ from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
+from nacos_core.features.config.tasks.objections import Objector
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
-from nacos_core.features.config.tasks.receipts import find_warnings
 from nacos_core.features.config.tasks.reports import ReportService
-from nacos_core.features.config.tasks.syntax import SyntaxGuard
 from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
@@ -57,7 +55,7 @@ from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step, passes_every_batch, passes_no_batch
+from nacos_core.server.writes import Step, has_no_own_writer, passes_every_batch, passes_no_batch
 
 
 def _open(host: Host) -> None:
@@ -67,7 +65,6 @@ def _open(host: Host) -> None:
         return context.state[VersionState].allows(ENV_VERSION, context.cluster.founding_version)
 
     host.keep(ConfigCommands(host.hub.configs.get, has_env))
-    host.keep(PlaceGuard(context))
     host.keep(ReportService(host))
     host.keep(FileService(host))
     strictness = host.settings.config_validation
@@ -77,24 +74,24 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    # Where every batch passes, the step concerns only templates, encrypted versions, gray releases or named attributes.
-    # The core puts no such publication into a batch.
+    # Where every batch passes, the step concerns only templates, encrypted versions, schemas, gray releases or named
+    # attributes. The core puts no such publication into a batch.
     context = host.context
     if context.authenticator is not None:
         references = ReferenceGuard(context)
         yield Step("secrets", references.check, references.check_all, passes_batch=passes_every_batch)
     masks = MaskGuard(context)
     yield Step("secrets", masks.check, masks.check_all, passes_batch=lacks_masks)
-    places = context.own(PlaceGuard)
+    places = PlaceGuard(context)
     yield Step("secrets", places.check, places.check_all, passes_batch=passes_every_batch)
-    syntax = SyntaxGuard(host)
-    yield Step("steps", syntax.check, syntax.check_all, passes_batch=passes_every_batch)
+    objector = Objector(context)
+    yield Step("objections", objector.check, objector.check_all, passes_batch=has_no_own_writer)
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
-    yield Step("validation", None if is_off else validator.check, validator.check_all, passes_batch=passes_no_batch)
+    batches = passes_every_batch if is_off else passes_no_batch
+    yield Step("validation", validator.check, validator.check_all, passes_batch=batches)
     yield Step("orphans", OrphanRemover(context).watch, passes_batch=passes_every_batch)
-    yield Step("receipt", None, warn=partial(find_warnings, context))
 
 
 async def _start(host: Host) -> None:

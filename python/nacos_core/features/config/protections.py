@@ -4,17 +4,15 @@ The member that receives a write checks it before it goes into the log, whatever
 """
 
 import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
+from nacos_core.domain.config.objections import ENCRYPTED_PREFIX
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-
-_ENCRYPTED_PREFIX: Final = "cipher-"
-"""Clients with an encryption plugin encrypt the configurations whose data id starts with it."""
 
 _is_encoded = re.compile(rb"[\w+/\r\n-]*+[=\r\n]*+").fullmatch
 """Matches hexadecimal digits and all variants of Base64."""
@@ -25,7 +23,7 @@ def check_protections(hub: "Hub", edit: ConfigEdit) -> ConfigRefused | None:
     if isinstance(edit, PublishConfig) and edit.schema and edit.schema.isspace() and _replaces_schema(hub, edit):
         text = "is blank and would replace the current one: send an empty schema to remove it"
         return ConfigRefused(f"the schema of {edit.group}/{edit.data_id} {text}")
-    return _check_encryption(hub, edit) if edit.data_id.startswith(_ENCRYPTED_PREFIX) else None
+    return _check_encryption(hub, edit) if edit.data_id.startswith(ENCRYPTED_PREFIX) else None
 
 
 def _replaces_schema(hub: "Hub", edit: ConfigEdit) -> bool:

@@ -9,7 +9,7 @@ from nacos_core.common.names import namespace_of
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE, Omitted
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig
+from nacos_core.features.config.commands import DescribeConfig, PublishConfig, PublishWithValues, RemoveConfig
 from nacos_core.features.values.filling import has_references
 from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, type_of_name, type_of_new_template
 
@@ -102,6 +102,8 @@ class ConfigCommands:
             message=message,
         )
         command = msgspec.structs.replace(command, **fields) if fields else command
+        if values and not rules.read_values(values) and "${{" in content:  # its tag says that the text is meant
+            return PublishWithValues(**msgspec.structs.asdict(command), values="")
         if values is not None:
             return command.with_values(rules.read_values(values), current)
         if current is not None and current.values and has_references(command.key, command.content, type):

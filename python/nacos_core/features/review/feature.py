@@ -16,7 +16,7 @@ from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.features.values.state import Values
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.writes import Step, passes_every_batch
+from nacos_core.server.writes import Step, has_no_own_writer, passes_every_batch
 
 
 def _open(host: Host) -> None:
@@ -27,14 +27,15 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
+    forecaster = host.context.own(Forecaster)
+    yield Step("objections", forecaster.object, forecaster.object_to_all, passes_batch=has_no_own_writer)
     conditions = StrictConditions(host.context.state)
     yield Step("review", conditions.check, conditions.check_all, passes_batch=passes_every_batch)
     gate = ReviewGate(host.context)
     yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch, foresee=gate.foresee)
     bases = BaseGuard(host.context)  # a plain publication has no condition
     yield Step("protections", bases.check, bases.check_all, passes_batch=passes_every_batch)
-    forecaster = host.context.own(Forecaster)  # a batch has no write that asks for a receipt
-    yield Step("receipt", forecaster.watch, passes_batch=passes_every_batch, warn=forecaster.warn)
+    yield Step("receipt", forecaster.watch, passes_batch=has_no_own_writer, warn=forecaster.warn)
 
 
 async def _start(host: Host) -> None:

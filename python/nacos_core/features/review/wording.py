@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.meetings import Fate, Meeting
 from nacos_core.common.names import Key
-from nacos_core.domain.config import warnings
 from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import ConfigEdit
@@ -105,6 +104,8 @@ def _word_release(name: str, key: Key, effect: Fate, *, is_key_obvious: bool) ->
         return Meeting(
             f"gray:{name}", _name(key), effect, f"the gray release {name} of {_name(key)} ends with the removal"
         )
-    text = warnings.describe_release(name) if is_key_obvious else warnings.describe_release_of(key, name)
+    text = f"the gray release {name} of {_name(key)} runs, and its clients keep its content"
+    if is_key_obvious:
+        text = f"the gray release {name} is running, and its clients do not get this version (see `config gray list`)"
     command = f"nacos-core config gray list {key[2]} --group {key[1]} --namespace {key[0]}"
     return Meeting(f"gray:{name}", _name(key), effect, text, command)

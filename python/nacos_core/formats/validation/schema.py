@@ -11,8 +11,8 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
-from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
 
@@ -92,15 +92,21 @@ class Subject(msgspec.Struct, frozen=True):
         return not self.schema and len(self.content) <= CHECK_SMALL_BYTES
 
 
-def explain_unenforced(strictness: Strictness, type: str) -> str | None:
+def is_schema(text: str | None) -> bool:
+    """Return whether the attribute ``schema`` is meant as a JSON Schema. Nacos keeps any remark there."""
+    try:
+        return isinstance(msgspec.json.decode(text or "null"), dict | bool)
+    except DECODING_ERRORS:
+        return False
+
+
+def explain_unenforced(schema: str, type: str) -> str | None:
     """Return why a server accepts contents of this type that violate their schema; None if it refuses them."""
-    reasons = []
-    if type not in DOCUMENT_TYPES:
-        reasons.append(f"schemas apply to the types {', '.join(DOCUMENT_TYPES)}, and the type is {type}")
-    if strictness is not Strictness.ERROR:
-        effect = "checks no content" if strictness is Strictness.OFF else "only logs violations"
-        reasons.append(f"the server {effect} (--config-validation is {strictness.value}, not error)")
-    return "; ".join(reasons) or None
+    if not is_schema(schema):
+        return "it is no JSON Schema"
+    if type in DOCUMENT_TYPES:
+        return None
+    return f"schemas apply to the types {', '.join(DOCUMENT_TYPES)}, and the type is {type}"
 
 
 class StoredSchemaRefused(ConfigRefused):

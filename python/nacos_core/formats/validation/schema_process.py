@@ -11,8 +11,10 @@ never loads anything from the network.
 """
 
 import base64
+import json
 import re
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
@@ -36,6 +38,8 @@ _SCHEMAS_COUNT: Final = 8
 """Number of compiled schemas to cache. An import often has many contents with the same schema."""
 _YAML_BYTES_PER_SECOND: Final = 64 * 1024
 """Parsing gets one more second of processor time for this much YAML."""
+_NAMES_BYTES_MAX: Final = 1024 * 1024
+"""Longer JSON is not searched for repeated keys, because that could exceed the processor time."""
 _PLACES_COUNT_MAX: Final = 3
 """Lines that an error lists for a name that it withholds."""
 
@@ -119,6 +123,20 @@ def _cut(text: str) -> str:
 
 def _check_json(content: bytes) -> None:
     decode_json(content, msgspec.Raw)  # parses everything without creating objects
+    _check_names(content)
+
+
+def _check_names(content: bytes) -> None:
+    """Refuse a repeated key in valid JSON. Readers differ in which of its values they take."""
+
+    def check(pairs: list[tuple[str, object]]) -> None:
+        if len(dict(pairs)) < len(pairs):
+            ((name, _),) = Counter(name for name, _ in pairs).most_common(1)
+            lines = _find_lines(name, content.decode())[:_PLACES_COUNT_MAX]
+            raise Malformed("a key is repeated" + (f" (see line {' or '.join(map(str, lines))})" if lines else ""))
+
+    if len(content) <= _NAMES_BYTES_MAX:
+        json.loads(content, object_pairs_hook=check, parse_int=len, parse_float=len)
 
 
 def _check_xml(content: bytes) -> None:
@@ -151,7 +169,9 @@ def _read_yaml(content: bytes) -> list[Node]:
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
-    return [decode_json(content)]
+    value = decode_json(content)
+    _check_names(content)
+    return [value]
 
 
 def _parse_toml(content: bytes) -> Iterable[Any]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.objections import Objection
 from nacos_core.tools.accounts.details import details_flag, load_details, show_list
 from nacos_core.tools.accounts.user import USERS
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag
-from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
+from nacos_core.tools.shared.questions import settle_objections
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 from nacos_core.tools.shared.target import quote
+from nacos_core.tools.shared.writing import consent_option
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -64,14 +66,15 @@ def remove(out: Printer, client: BlockingClient, role: str, user: str, all_users
 @main.command("limit")
 @argument("role", shell_complete=ROLES)
 @argument("networks", help="such as 10.0.0.0/8, separated by commas; any ends the limit")
-@yes_option
+@consent_option
 @connected(HASHING_SECONDS)
-def limit(out: Printer, client: BlockingClient, role: str, networks: str, yes: bool) -> None:
+def limit(out: Printer, client: BlockingClient, role: str, networks: str, force: bool) -> None:
     """Let the permissions of a role hold only in some networks."""
-    if outside := _find_outside(client, role, networks):
-        out.note(f"programs at {len(outside)} of its addresses lose the role {role}:", *outside[:_SHOWN_COUNT])
-        if should_ask(out, yes):
-            require_consent(out, f"Limit {role}, and cut them off?")
+    if not force and (outside := _find_outside(client, role, networks)):
+        text = f"programs at {len(outside)} of its addresses would lose the role {role}"
+        settle_objections(
+            out, [Objection("cuts-off", f"{text} ({', '.join(outside[:_SHOWN_COUNT])})", "add their networks")]
+        )
     client.roles.limit(role, networks)
     out.result({"limited": role}, f"the networks of {role} are now: {networks}")
 

@@ -16,9 +16,9 @@ from nacos_core.results.ai import MAIN_FILES
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
-from nacos_core.tools.shared.questions import yes_option
+from nacos_core.tools.shared.questions import confirm_namespace
 from nacos_core.tools.shared.remote import connected, live_names, namespace_option, require_namespace
-from nacos_core.tools.shared.writing import reviewed
+from nacos_core.tools.shared.writing import consent_option, reviewed
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -128,12 +128,11 @@ def compare(out: Printer, client: BlockingClient, kind: Kind, name: str, old: st
 @_text_option("-m", "--message", default="", help="message about the changes in this version")
 @option("--status", type=_STATUSES, default="online", help="status of the new version (online)")
 @flag("--overwrite", help="replace the present draft")
-@yes_option
+@consent_option
 @_writing
-def publish(
-    out: Printer, client: BlockingClient, kind: Kind, path: Path, yes: bool, terms: Terms, **version: Any
-) -> None:
+def publish(out: Printer, client: BlockingClient, kind: Kind, path: Path, terms: Terms, **version: Any) -> None:
     """Add a version from a file, a folder or a zip archive, and put it online."""
+    confirm_namespace(out, client, terms["force"] is True)
     sent = settle(out, client, client.ai.publish(kind, path, **version, **terms))
     files, skipped, status = sent.files, sent.skipped, version["status"].replace("draft", "the draft")
     out.result(

@@ -20,7 +20,11 @@ def report_meetings(out: Printer, client: BlockingClient, change: Change[object]
         if each.is_harmless:
             out.hint(each.text)
     options = click.get_current_context().params
-    if change.state != "unchanged" or options.get("dry_run") or not should_ask(out, options.get("yes", False)):
+    if (
+        change.state != "unchanged"
+        or options.get("dry_run")
+        or not should_ask(out, options.get("yes") or options.get("force", False))
+    ):
         return
     for each in change.meetings:
         if each.is_rollout and each.effect == "overtaken-by" and out.ask(f"Abort {each.id}, with all its items?"):

@@ -11,6 +11,7 @@ import nacos_core
 from nacos_core.tools.changes.following import and_more, describe_request
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
+from nacos_core.tools.shared.questions import choose_force
 from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import TIME_HELP, force_option
 
@@ -96,7 +97,7 @@ def add_decisions(
         else:  # a release may have begun since the user has read the request
             for text in _describe_releases(shown):
                 out.note(text)
-        request = client.changes.approve(id, revision=revision, message=comment, force=force)
+        request = client.changes.approve(id, revision=revision, message=comment, force=choose_force(out, force))
         if request.state == "applied" and any(each.startswith("rollout.start") for each in shown.notes):
             following = f"`nacos-core changes wait {request.change_id}` follows it"
             out.result(request, f"{name}: approved, and its steps have begun. {following}")

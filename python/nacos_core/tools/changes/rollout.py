@@ -13,7 +13,7 @@ from nacos_core.tools.config.content import content_options, data_id_argument, t
 from nacos_core.tools.shared.commands import Group, combine
 from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON
 from nacos_core.tools.shared.remote import in_group
-from nacos_core.tools.shared.writing import force_option, in_steps, wait_option
+from nacos_core.tools.shared.writing import in_steps, wait_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,12 +30,11 @@ main: Final = Group("rollout", "Older names: use `nacos-core config set --steps`
 @main.command("start")
 @data_id_argument
 @content_options("that of the formal version")
-@force_option
 @in_steps(default=STEPS_DEFAULT)
 @in_group()
 def start(out: Printer, client: BlockingClient, data_id: str, group: str, terms: Terms, **version: Any) -> int:
     """Start a rollout."""
-    content = take_content(out, data_id, version)
+    content = take_content(out, data_id, version, terms)
     change = client._older.start_rollout(data_id, group, content, terms, **version)
     if change.request_id is None:
         return _report(out, client, change.details or settle(out, client, change), waits=out.is_stream)

@@ -13,10 +13,9 @@ from nacos_core.tools.changes.following import describe_outcome, hint_at_undo, s
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
-from nacos_core.tools.shared.questions import yes_option
 from nacos_core.tools.shared.remote import connected, in_group, namespace_option, unused_cache_option
 from nacos_core.tools.shared.target import quote
-from nacos_core.tools.shared.writing import force_option, reviewed
+from nacos_core.tools.shared.writing import consent_option, reviewed
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -80,12 +79,11 @@ def export(
 @command("import")
 @argument("file", type=kinds.PATH)
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
-@yes_option
-@force_option
+@consent_option
 @reviewed
 @in_group()
-def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, yes: bool, terms: Terms) -> int:
-    """Publish the configurations of an archive."""
+def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
+    """Publish the configurations of an archive, all or nothing."""
     from nacos_core.domain.config.archive_names import is_system_file
     from nacos_core.results.config import BulkResult
 

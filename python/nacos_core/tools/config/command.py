@@ -11,7 +11,6 @@ import nacos_core
 from nacos_core.client.administration.notes import format_time
 from nacos_core.tools.changes.following import report_write, settle
 from nacos_core.tools.config.content import (
-    confirm_replacement,
     content_options,
     data_id_argument,
     print_difference,
@@ -82,7 +81,6 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
 @option("--tags", help="separated by commas")
 @option("--schema", metavar="FILE", type=kinds.PATH, help="attach the JSON Schema in this file")
 @flag("--no-schema", help="remove the attached schema (default: keep it)")
-@force_option
 @in_steps()
 @in_group()
 def publish(
@@ -98,11 +96,9 @@ def publish(
     """Publish content from the command line, a file or stdin."""
     check_choice({"--schema": schema, "--no-schema": no_schema})
     if version["cas_md5"] == "":  # as from a variable that a script has not set
-        out.note("--cas is empty, so this write has no condition. For a new configuration, use --create-only")
+        raise nacos_core.SettingsError("--cas is empty: give the MD5, or --create-only for a new configuration")
     version["cas_md5"] = version["cas_md5"] or ""
-    if not version["create_only"]:
-        confirm_replacement(out, client, data_id, group, version)
-    content = take_content(out, data_id, version)
+    content = take_content(out, data_id, version, terms)
     version["schema"] = "" if no_schema else schema and read_schema(schema)
     change = client.config.set(data_id, content, group=group, **version, **terms)
     md5 = settle(out, client, change)
@@ -113,6 +109,7 @@ def publish(
 
 @main.command("remove")
 @data_id_argument
+@force_option
 @in_steps(is_listed=False)
 @in_group()
 def remove(out: Printer, client: BlockingClient, data_id: str, group: str, terms: Terms) -> None:

@@ -4,33 +4,30 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
+from nacos_core.domain.config.objections import object_to_file_name
+from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, option
-from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
+from nacos_core.tools.shared.questions import settle_objections
 from nacos_core.tools.shared.remote import live_names
-from nacos_core.tools.shared.target import quote
+from nacos_core.tools.shared.writing import consent_option
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
     from pathlib import Path
 
-    from nacos_core import BlockingClient
+    from nacos_core.client.administration.terms import Terms
     from nacos_core.tools.shared.printer import Printer
     from nacos_core.tools.shared.remote import Handler
 
-_RELATIVE_PATH: Final = re.compile(r"\.\.?[/\\]\S+")
-_SETTING: Final = re.compile(r"\s*([\w.@\[\]-]+)\s*=(?!=*\s*\Z)")
-"""``KEY=VALUE``. Base64 ends with the same sign."""
 _DATA_IDS: Final = live_names(lambda client, typed: (each.data_id for each in client.config.list(f"{typed}*")))
 
 data_id_argument: Final = argument("data_id", shell_complete=_DATA_IDS)
@@ -46,13 +43,13 @@ def content_options(default_type: str) -> Callable[[Handler], Handler]:
         option("--type", metavar="TYPE", type=click.Choice([*sorted(ALL_TYPES), *sorted(TYPE_ALIASES)]), help=types),
         option("--encrypted-data-key", metavar="KEY", default="", help="key of encrypted content"),
         option("--values/--no-values", default=None, help=template),
-        yes_option,
+        consent_option,
     )
 
 
-def take_content(out: Printer, data_id: str, options: dict[str, Any]) -> str:
-    """Remove CONTENT, ``--file`` and ``--yes`` from the options of a command, and return the content."""
-    content, file, yes = options.pop("content"), options.pop("file"), options.pop("yes")
+def take_content(out: Printer, data_id: str, options: dict[str, Any], terms: Terms) -> str:
+    """Remove CONTENT and ``--file`` from the options of a command, and return the content."""
+    content, file = options.pop("content"), options.pop("file")
     if file is not None and content is not None:
         raise SettingsError("the content is given twice: use either CONTENT or --file")
     if file is not None and file.is_dir():
@@ -63,50 +60,11 @@ def take_content(out: Printer, data_id: str, options: dict[str, Any]) -> str:
         if out.can_ask():
             out.note(f"type the content, then press {PLATFORM.end_of_input_keys} at the beginning of a line")
         content = decode_text(sys.stdin.buffer.read(), "stdin")
-    elif not yes and _looks_like_file(content):
-        out.note(f"the content is the text {content}, not a file: --file {content.removeprefix('@')} reads the file")
-        if should_ask(out, yes):
-            require_consent(out, "Publish this name as the content?")
+    elif terms["force"] is not True and os.path.isfile(content.removeprefix("@")):  # a node sees only the text
+        settle_objections(out, [object_to_file_name(data_id, content)])
     if not content or content.isspace():
         raise ConfigRefused(f"cannot publish {data_id}: its content is blank, which servers refuse")
     return str(content)
-
-
-def confirm_replacement(
-    out: Printer, client: BlockingClient, data_id: str, group: str, options: Mapping[str, Any]
-) -> None:
-    """Ask before a CONTENT of one line replaces other settings. Its author has probably forgotten the word ``key``.
-
-    A script is warned only of ``KEY=VALUE``, so that its other writes need no further request.
-    """
-    typed, asks = options.get("content") or "-", should_ask(out, options["yes"])
-    setting = _SETTING.match(typed)
-    if options["yes"] or typed == "-" or "\n" in typed.strip() or _looks_like_file(typed) or not (asks or setting):
-        return
-    if lost := _describe_loss(client, data_id, group, setting, is_cautious=asks):
-        key_set = f"nacos-core config key set {quote(data_id)} KEY VALUE"
-        out.note(f"this one line replaces {lost}: `{key_set}` changes one key, and keeps the others")
-        if asks:
-            require_consent(out, f"Replace all of {data_id}?")
-
-
-def _describe_loss(
-    client: BlockingClient, data_id: str, group: str, setting: re.Match[str] | None, *, is_cautious: bool
-) -> str:
-    try:
-        stored = client.config.stored(data_id, group=group)
-    except NacosCoreError:  # the user may only write
-        return f"all that {data_id} may have" if setting and is_cautious else ""
-    old = [line.strip() for line in stored.content.splitlines() if line.strip()] if stored else []
-    if len(old) > 1:
-        return f"all {len(old)} lines of {data_id}"
-    is_same_key = setting and old and (before := _SETTING.match(old[0])) and before[1] == setting[1]
-    return f"the whole content of {data_id}" if setting and old and not is_same_key else ""
-
-
-def _looks_like_file(content: str) -> bool:
-    name = content.removeprefix("@")  # as curl names a file
-    return bool(_RELATIVE_PATH.fullmatch(name)) or os.path.isfile(name)
 
 
 def print_difference(out: Printer, data_id: str, type: str | None, old: str, new: str, label: str) -> None:

@@ -23,7 +23,7 @@ from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import command, flag, option
 from nacos_core.tools.shared.remote import in_group, require_namespace
 from nacos_core.tools.shared.target import quote
-from nacos_core.tools.shared.writing import in_steps
+from nacos_core.tools.shared.writing import force_option, in_steps
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
 
 @command("edit")
 @data_id_argument
-@flag("-y", "--yes", help="publish without asking")
+@flag("-y", "--yes", help="publish without asking; objections still need --force")
 @flag("--create", help="begin with an empty text if the configuration does not exist")
 @option("--resume", metavar="FILE", type=kinds.PATH, help="go on with a kept text, and merge later changes into it")
-@flag("--force", help="also if the content does not parse, or a value does not fit its place")
+@force_option
 @in_steps()
 @in_group(passes=["server"])
 def edit(
@@ -151,7 +151,8 @@ class _Draft:
                 text = self._catch_up(file, decode_text(typed, "the text"))
                 if text == self.base:
                     return None
-                self._check(text, is_forced=terms.get("force", False))
+                if not text.strip():
+                    raise ConfigRefused("the text is blank, which servers refuse")
                 self._print_difference(text, "edited")
                 if self._asks and not self._out.ask("Publish this?"):
                     break
@@ -206,19 +207,6 @@ class _Draft:
     def _read_current(self) -> str | None:
         self.current = self._client.config.stored(self._data_id, group=self._group)
         return self.current.content if self.current else None
-
-    def _check(self, text: str, *, is_forced: bool) -> None:
-        import anyio
-
-        from nacos_core.client.administration.folders.validation import find_syntax_error
-        from nacos_core.formats.references import number_references
-
-        if not text.strip():
-            raise ConfigRefused("the text is blank, which servers refuse")
-        if self.current and self.current.values:
-            text = number_references(text)
-        if not is_forced and (why := anyio.run(find_syntax_error, self._format, text)):
-            raise ConfigRefused(f"the text is not valid {self._format}: {why}")
 
     def _publish(self, text: str, terms: Terms) -> Change[str]:
         if self._read_current() != self._origin.base:  # the condition would pass after a removal

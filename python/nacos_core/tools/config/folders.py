@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
 import click
 
 from nacos_core.client.administration.folders import line_ends
-from nacos_core.common.names import namespace_of
-from nacos_core.common.suggestions import explain_unknown_namespace
-from nacos_core.errors import NacosCoreError
 from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED, judge_comparison
-from nacos_core.tools.shared.questions import beside_question, should_ask
 from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import force_option, in_steps
 
@@ -27,7 +21,6 @@ if TYPE_CHECKING:
 
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Scope, Terms
-    from nacos_core.client.contexts import Context
     from nacos_core.results.applies import OldAndNew, Plan
     from nacos_core.tools.shared.printer import Printer
 
@@ -43,11 +36,14 @@ _scope_options: Final = combine(
     option("--group", metavar="NAME", default="", help="only this group, also for --prune (all)"),
     flag("--prune", help="remove configurations that the folder lacks, within its namespaces"),
     flag("--reveal", help="show secrets; the server records this"),
-    flag("--no-check", help="do not check types and schemas; the server may still do so"),
+    flag("--no-check", help="do not check the contents; the server still enforces schemas"),
     option("--line-ends", type=click.Choice(line_ends.MODES), default=lambda: line_ends.DEFAULT, help=_ENDS_HELP),
-    flag("--stop-on-drift", help="fail if this may undo a change that was made on the server since the last apply"),
+    flag("--stop-on-drift", help="never ask: fail if this may undo a change on the server, also at Nacos"),
     option(
-        "--accept-drift", metavar="CODE", default="", help="undo the changes for which a stop has printed this code"
+        "--accept-drift",
+        metavar="CODE",
+        default="",
+        help="undo only the changes for which a stop has printed this code",
     ),
 )
 
@@ -72,38 +68,30 @@ def plan(
 
 @command("apply")
 @_scope_options
-@flag("-y", "--yes", help="do not ask before removals, new namespaces, or changes outside of the context's namespace")
-@flag("--one-by-one", help="give up all or nothing: for very many changes, or while members are being upgraded")
+@flag("-y", "--yes", help="do not ask before removals; objections still need --force")
+@flag("--one-by-one", help="give up all or nothing: for very many changes")
 @force_option
 @in_steps()
-@connected(passes=["namespace", "context"])
+@connected(passes=["namespace"])
 def apply(
     out: Printer,
     client: BlockingClient,
     folder: Path,
     no_check: bool,
     yes: bool,
-    context: Context | None,
     terms: Terms,
     **scope: Any,
 ) -> None:
     """Make the server match a folder, all or nothing."""
     plans: list[Plan] = []
-    # Other commands stay in this namespace, so people expect that of a folder, too.
-    has_own_namespace = context is not None or bool(os.environ.get("NACOS_CORE_NAMESPACE"))
-    guards_namespace = has_own_namespace and should_ask(out, yes)
-    known = _list_namespaces(client) if should_ask(out, yes) else None
 
     async def confirm(found: Plan) -> bool:
         plans.append(found)
-        _print_plan(out, found)
-        if found.errors or (guards_namespace and not await _confirm_namespaces(out, found, client.namespace)):
+        _print_plan(out, found, has_objections=bool(found.errors))  # otherwise the apply raises them
+        if found.errors:
             return False
-        if known is not None and not await _confirm_creation(
-            out, set(found.new_namespaces) - {client.namespace}, known
-        ):
-            return False
-        return await _confirm(out, 0 if yes else _count_removals(found))
+        is_refused = bool(found.objections) and not terms["force"]  # they are the more important reason
+        return await _confirm(out, 0 if yes or is_refused else _count_removals(found))
 
     change = client.config.apply(folder, confirm=confirm, check=not no_check, **scope, **terms)
     applied = change.details
@@ -116,30 +104,6 @@ def apply(
         out.text(describe_applied(applied.id, applied.change_id or None) if applied else "Applied one by one.")
     elif change.request_id is not None or out.is_stream or not out.is_json:
         settle(out, client, change)
-
-
-async def _confirm_namespaces(out: Printer, found: Plan, own: str) -> bool:
-    changed = {each.namespace_id for each in found.changes} | {each.namespace_id for each in found.values}
-    others = sorted(changed.union(found.new_namespaces) - {own})
-    if not others:
-        return True
-    if not out.is_for_person:
-        with beside_question(out) as screen:
-            _print_differences(screen, found)
-    return await out.confirm(f"This changes {', '.join(others)}, outside of your namespace {own}. Apply it?")
-
-
-def _list_namespaces(client: BlockingClient) -> dict[str, str]:
-    with suppress(NacosCoreError):  # only the suggestion is lost
-        return {namespace_of(each.namespace): each.namespace_show_name for each in client.namespaces.list()}
-    return {}
-
-
-async def _confirm_creation(out: Printer, namespaces: set[str], known: dict[str, str]) -> bool:
-    """Ask before the name of a folder, which may be mistyped, becomes a namespace. The user has not named these."""
-    for each in sorted(namespaces):
-        out.note(explain_unknown_namespace(each, known))
-    return not namespaces or await out.confirm(f"Create {', '.join(sorted(namespaces))}?")
 
 
 def _count_removals(found: Plan) -> int:
@@ -155,9 +119,10 @@ async def _confirm(out: Printer, removed_count: int) -> bool:
     return not removed_count or await out.confirm(f"Remove {removed_count} from the server?")
 
 
-def _print_plan(out: Printer, found: Plan) -> None:
+def _print_plan(out: Printer, found: Plan, *, has_objections: bool = True) -> None:
     _print_differences(out, found)
-    for text in (*found.warnings, *found.errors):
+    objections = map(str, found.objections if has_objections else ())
+    for text in (*found.warnings, *objections, *found.errors):
         if text not in out.warnings:
             out.note(text)
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 from nacos_core.client.administration.notes import describe_formal_change, format_time
 from nacos_core.errors import SettingsError
 from nacos_core.tools.changes.following import report_write, settle
-from nacos_core.tools.config.content import confirm_replacement, content_options, data_id_argument, take_content
+from nacos_core.tools.config.content import content_options, data_id_argument, take_content
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
 from nacos_core.tools.shared.remote import in_group
 from nacos_core.tools.shared.writing import force_option, message_option, reviewed
@@ -48,16 +48,13 @@ def list_releases(out: Printer, client: BlockingClient, data_id: str, group: str
 @option("--tag", help="select the clients that send this tag")
 @option("--name", help="name of a release by percent or labels (default: percent, label)")
 @option("--priority", metavar="NUMBER", help="of a release by percent or labels; the highest wins (default: 0, 1000)")
-@force_option
 @_writing
 def start(out: Printer, client: BlockingClient, data_id: str, same_content: bool, terms: Terms, **release: Any) -> None:
     """Publish content to some clients; this replaces a release of the same name."""
     check_choice({f"--{name}": release[name] for name in ("percent", "labels", "ips", "tag")}, is_required=True)
     if same_content and (release.pop("content"), release.pop("file")) != (None, None):
         raise SettingsError("--same-content cannot be combined with a content")
-    confirm_replacement(out, client, data_id, release["group"], release)
-    content = None if same_content else take_content(out, data_id, release)
-    release.pop("yes", None)
+    content = None if same_content else take_content(out, data_id, release, terms)
     change = client.gray.start(data_id, content, **release, **terms)
     done = settle(out, client, change)
     _report(out, change, "started" if done.is_new else "replaced", data_id, done)
@@ -66,19 +63,18 @@ def start(out: Printer, client: BlockingClient, data_id: str, same_content: bool
 @main.command("promote")
 @data_id_argument
 @_release_argument
-@flag("--force", "overwrite", help="also if the formal version changed during the release")
+@force_option
 @_writing
-def promote(
-    out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, overwrite: bool, terms: Terms
-) -> None:
+def promote(out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, terms: Terms) -> None:
     """Make the content of a release the formal version for all clients."""
-    change = client.gray.promote(data_id, release, group=group, overwrite=overwrite, **terms)
+    change = client.gray.promote(data_id, release, group=group, **terms)
     _report(out, change, "promoted", data_id, settle(out, client, change))
 
 
 @main.command("stop")
 @data_id_argument
 @_release_argument
+@force_option
 @_writing
 def stop(out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, terms: Terms) -> None:
     """End a release; its clients return to the formal version."""

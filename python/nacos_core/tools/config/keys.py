@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -14,20 +13,19 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.changes.following import report_change, settle
 from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.config.key_input import read_values
-from nacos_core.tools.config.key_questions import ask_about
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
-from nacos_core.tools.shared.questions import should_ask, yes_option
+from nacos_core.tools.shared.exit_codes import REFUSED, Finished
 from nacos_core.tools.shared.remote import in_group, live_names
-from nacos_core.tools.shared.writing import force_option, in_steps
+from nacos_core.tools.shared.writing import consent_option, in_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
-    from nacos_core.results.keys import ConfigKey, KeyChange, KeyEvent, KeysChanged, Spelling
+    from nacos_core.results.keys import ConfigKey, KeyChange, KeyEvent, KeysChanged
     from nacos_core.tools.shared.printer import Printer
 
 _SHOWN_CHARACTERS: Final = 200
@@ -53,7 +51,7 @@ def _complete_pair(context: click.Context, parameter: click.Parameter, typed: st
 _key_argument: Final = argument("key", shell_complete=_KEYS, help="as `config key list` prints it")
 _reading: Final = combine(flag("--reveal", help="show secrets; the audit log records this"), in_group())
 _writing: Final = combine(
-    flag("--dry-run", help="change nothing: print the difference"), yes_option, force_option, in_steps(), in_group()
+    flag("--dry-run", help="change nothing: print the difference"), consent_option, in_steps(), in_group()
 )
 _spelling: Final = option(
     "--as",
@@ -113,7 +111,7 @@ def set_keys(
     terms: Terms,
     **choice: Any,
 ) -> None:
-    """Set or add keys, as one change. A terminal asks first if the application may misread a value."""
+    """Set or add keys, as one change."""
 
     def find(key: str) -> str | None:
         try:
@@ -122,10 +120,7 @@ def set_keys(
             return None
 
     values = read_values(out, words, file, find, keeps_line_break=keep_line_break)
-    write, spelling = partial(client.keys.set, data_id, values, **terms), choice.pop("spelling")
-    spellings: dict[str, Spelling] = dict.fromkeys(values, spelling or "auto")
-    spellings |= _ask(out, partial(write, spelling=spellings), choice, has_spelling=bool(spelling))
-    change = write(spelling=spellings, **choice)
+    change = client.keys.set(data_id, values, spelling=choice.pop("spelling") or "auto", **choice, **terms)
     typed = {key for key, word in zip(words[::2], words[1::2], strict=False) if word != "-"}
     private = [key for key in values if key not in typed]
     _report(out, client, data_id, change, [*values, *choice["remove"]], private)
@@ -139,9 +134,7 @@ def remove(
     out: Printer, client: BlockingClient, data_id: str, keys: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Remove keys, as one change."""
-    write = partial(client.keys.remove, data_id, keys, **terms)
-    _ask(out, write, choice)
-    _report(out, client, data_id, write(**choice), keys)
+    _report(out, client, data_id, client.keys.remove(data_id, keys, **choice, **terms), keys)
 
 
 @main.command("add-item", has_secrets=True)
@@ -157,10 +150,8 @@ def add_item(
     out: Printer, client: BlockingClient, data_id: str, key: str, items: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Add items to a list. The other items and their comments stay."""
-    write = partial(client.keys.add_item, data_id, key, *items, **terms)
-    spelling: Spelling = choice.pop("spelling") or "auto"
-    chosen = _ask(out, partial(write, spelling=spelling), choice)
-    _report(out, client, data_id, write(spelling=chosen.get(key, spelling), **choice), [key])
+    choice["spelling"] = choice["spelling"] or "auto"
+    _report(out, client, data_id, client.keys.add_item(data_id, key, *items, **choice, **terms), [key])
 
 
 @main.command("remove-item", has_secrets=True)
@@ -174,9 +165,8 @@ def remove_item(
     out: Printer, client: BlockingClient, data_id: str, key: str, items: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Remove items from a list. The other items and their comments stay."""
-    write = partial(client.keys.remove_item, data_id, key, *items, spelling=choice.pop("spelling") or "auto", **terms)
-    _ask(out, write, choice)
-    _report(out, client, data_id, write(**choice), [key])
+    choice["spelling"] = choice["spelling"] or "auto"
+    _report(out, client, data_id, client.keys.remove_item(data_id, key, *items, **choice, **terms), [key])
 
 
 @main.command("history")
@@ -197,15 +187,6 @@ def history(out: Printer, client: BlockingClient, data_id: str, key: str, group:
     else:
         out.text(f"No change of {key} was found.")
     out.text(f"This reaches back to {format_time(found.reach.since)}: {found.reach.reason}.")
-
-
-def _ask(
-    out: Printer, write: Callable[..., Change[KeysChanged]], choice: dict[str, Any], *, has_spelling: bool = False
-) -> dict[str, Spelling]:
-    """Take ``--yes`` out of the options. In a terminal, check the write, and do as ``ask_about``."""
-    if not should_ask(out, choice.pop("yes")) or choice["dry_run"]:
-        return {}
-    return ask_about(out, write(**choice | {"dry_run": True}), has_spelling=has_spelling)
 
 
 def _report(
@@ -231,7 +212,11 @@ def _report(
         "done": f"Changed {names} of {data_id} in {client.namespace}.",
     }
     fields = {"changes": done.changes, "difference": done.difference, "warnings": change.warnings}
+    fields |= {"objections": done.objections} if done.objections else {}
     report_change(out, change, dict(fields), texts[change.state])
+    if done.objections:  # of a dry run, whose warnings have named them
+        out.note("the write would need a confirmation: a terminal asks, and --force gives it")
+        raise Finished(REFUSED)
 
 
 def _withhold(out: Printer, done: KeysChanged, public: set[str], private: Sequence[str]) -> KeysChanged:

@@ -15,8 +15,9 @@ from nacos_core.tools.naming.addresses import format_address, parse_address, ser
 from nacos_core.tools.naming.drain import drain
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
-from nacos_core.tools.shared.questions import confirm_namespace, yes_option
+from nacos_core.tools.shared.questions import confirm_namespace
 from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, require_namespace
+from nacos_core.tools.shared.writing import consent_option
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,7 +41,7 @@ main: Final = Group(
 @option("--weight", metavar="WEIGHT", type=kinds.number(0, 10_000), default=1.0, help="share of the requests (1.0)")
 @option("--metadata", metavar="NAME=VALUE", type=kinds.pair, multiple=True, help="may be repeated")
 @flag("--persistent", help="keep the instance until it is deregistered")
-@yes_option
+@consent_option
 @in_group(passes=["server"])
 def register(
     out: Printer,
@@ -51,13 +52,14 @@ def register(
     metadata: Sequence[tuple[str, str]],
     persistent: bool,
     server: str,
-    yes: bool,
+    force: bool,
     **place: Any,
 ) -> None:
     """Register an instance until interrupted; a persistent instance stays registered."""
     from nacos_core.tools.shared.signals import wait_for_signal
 
     (ip, port), pairs = parse_address(address), dict(metadata)
+    confirm_namespace(out, client, force)
     client.naming.register(service, ip, port, weight=weight, ephemeral=not persistent, metadata=pairs, **place)
     server = client.server or server  # there is no connection if the request went over HTTP
     with suppress(KeyboardInterrupt):
@@ -173,7 +175,7 @@ for _each in (past.history, past.callers, past.dismiss, drain):
 @option("--min", metavar="COUNT", type=int, help="list only the own site while this many instances serve there")
 @flag("--off", help="list all sites, whatever the namespace says")
 @flag("--unset", help="remove the minimum; a service then follows its namespace")
-@yes_option
+@consent_option
 @in_group()
 def nearest(
     out: Printer,
@@ -183,12 +185,12 @@ def nearest(
     min: int | None,
     off: bool,
     unset: bool,
-    yes: bool,
+    force: bool,
 ) -> None:
     """Show or set for which services clients get only the instances of their own site."""
     check_choice({"--min": min, "--off": off, "--unset": unset})
     if min is not None or off or unset:
-        confirm_namespace(out, client, yes, is_warned=True)
+        confirm_namespace(out, client, force)
         client.naming.set_nearest(service, group=group, minimum=0 if off else min)
     found = client.naming.nearest(service, group=group)
     out.result(found)

@@ -4,9 +4,10 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused, Unreachable
+from nacos_core.client.errors import AccessDenied, NotSupported, Objected, ServerRefused, Unreachable
 from nacos_core.client.spelling import as_command
 from nacos_core.common.names import namespace_of
+from nacos_core.common.objections import list_lines
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
 from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED, UNKNOWN, UNREACHABLE, USAGE, Finished
@@ -29,6 +30,11 @@ def run_reporting_errors(
     except SettingsError as error:
         out.note(*str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
         return USAGE
+    except Objected as error:
+        out.result({"objections": error.objections})
+        for line in (*list_lines(error.objections), "nothing was written. If it is no mistake, repeat it with --force"):
+            out.note(line)
+        return REFUSED
     except UnicodeEncodeError:  # Python passes invalid UTF-8 as surrogates (PEP 383)
         out.note("an argument is not UTF-8")
         return USAGE

@@ -18,6 +18,8 @@ from nacos_core.tools.shared.target import Target
 if TYPE_CHECKING:
     from rich.progress import Progress
 
+    from nacos_core.common.objections import Objection
+
 
 _PATCH_STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
 _OUTAGES: Final = "nacos_core.client.outages"
@@ -41,6 +43,8 @@ class Printer:
         """The client has warned of an answer that no leader has confirmed."""
         self.warnings: set[str] = set()
         """Those of the client that it has printed."""
+        self.confirmed: list[Objection] = []
+        """A write does not repeat the questions of its dry run."""
         self._bar: Progress | None = None
         self._has_printed = False
 

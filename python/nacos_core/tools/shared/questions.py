@@ -1,24 +1,29 @@
-"""Shows the effect of a risky command in a terminal, and asks before it writes."""
+"""Shows the effect of a risky command and the objections to a write in a terminal, and asks before it writes."""
 
 from __future__ import annotations
 
 import sys
 from contextlib import contextmanager, redirect_stdout
 from copy import copy
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
+import nacos_core
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.objections import Objection, list_lines
 from nacos_core.errors import NacosCoreError
 from nacos_core.tools.shared.commands import flag
-from nacos_core.tools.shared.target import quote
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from nacos_core import BlockingClient
+    from nacos_core.client.administration.terms import Force
     from nacos_core.tools.shared.printer import Printer
 
-yes_option: Final = flag("-y", "--yes", help="do not ask in a terminal")
+yes_option: Final = flag("-y", "--yes", help="do not ask in a terminal; objections still need --force")
+"""For a command that always asks. Pipelines give it with every run, so it must not confirm a mistake."""
+_QUESTION: Final = "Go on all the same?"
 
 
 def should_ask(out: Printer, yes: bool) -> bool:
@@ -41,20 +46,39 @@ def require_consent(out: Printer, question: str) -> None:
         raise NacosCoreError("nothing was changed")
 
 
-def confirm_namespace(out: Printer, client: BlockingClient, yes: bool, *, is_warned: bool = False) -> None:
-    """Ask before a write to a namespace that does not exist. Servers accept it, although it is usually a typing error.
+def choose_force(out: Printer, is_forced: bool) -> Force:
+    """Return how a command confirms objections: all, by a question, or not at all."""
+    return is_forced or (should_ask(out, False) and partial(_ask_about, out))
 
-    Args:
-        is_warned: the write itself warns of that, so a script needs no further request.
-    """
-    asks = should_ask(out, yes)
-    if client.namespace == DEFAULT_NAMESPACE or (is_warned and not asks):
+
+async def _ask_about(out: Printer, objections: Sequence[Objection]) -> bool:
+    if new := [each for each in objections if each not in out.confirmed]:
+        _note_objections(out, new)
+        if not await out.confirm(_QUESTION):
+            raise NacosCoreError("nothing was changed")
+        out.confirmed += new
+    return True
+
+
+def _note_objections(out: Printer, objections: Sequence[Objection]) -> None:
+    for line in list_lines(objections):
+        out.note(line)
+
+
+def settle_objections(out: Printer, objections: Sequence[Objection]) -> None:
+    """Ask about the objections that only a command can find. Without a terminal, raise ``Objected``."""
+    if objections:
+        if not should_ask(out, False):
+            raise nacos_core.Objected(objections)
+        _note_objections(out, objections)
+        require_consent(out, _QUESTION)
+        out.confirmed += objections
+
+
+def confirm_namespace(out: Printer, client: BlockingClient, is_forced: bool) -> None:
+    """Object to a namespace that does not exist, before a call of Nacos. Those must accept any id."""
+    if is_forced or client.namespace == DEFAULT_NAMESPACE:
         return
-    # As with a publication, a script gets the warning only from nacos-core.
-    if not asks and not client.places.is_own_server(over_grpc=out.command == "naming register"):
-        return
-    if missing := client.places.explain_missing_namespace():
-        out.note(missing)
-        if asks:
-            out.hint(f"`nacos-core namespace add {quote(client.namespace)}` creates it.")
-            require_consent(out, f"Write to {client.namespace} anyway?")
+    # At Nacos, the list of namespaces may need another port and other rights than the call of a script.
+    if should_ask(out, False) or client.places.is_own_server(over_grpc=out.command == "naming register"):
+        settle_objections(out, client.places.object_to_namespace())

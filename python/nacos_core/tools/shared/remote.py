@@ -17,7 +17,6 @@ from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_
 from nacos_core.tools.shared import credentials, kinds
 from nacos_core.tools.shared.commands import combine, flag, option
 from nacos_core.tools.shared.own_node import find_own_node
-from nacos_core.tools.shared.questions import confirm_namespace
 from nacos_core.tools.shared.target import Target
 
 if TYPE_CHECKING:
@@ -45,11 +44,6 @@ _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe
 """All other commands name their target in a terminal."""
 _HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "applies", "wait", "report", "backup")
 """All other commands may write, so they refuse a target that is in doubt."""
-_WARNED: Final = ("config set", "config gray start", "config import", "value set")
-"""A direct write of these warns by itself of a namespace that does not exist."""
-_CREATING: Final = (*_WARNED, "rollout start", "naming register", "ai publish")
-"""They would fill such a namespace. Other writes fail there, because their subject is missing."""
-_DEFERRING: Final = ("review", "at", "request", "steps")
 _LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
@@ -184,20 +178,14 @@ def _is_typed(name: str) -> bool:
     return running is not None and running.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
 
 
-def _check_empty_scope(out: Printer, server: ServerOptions, options: Mapping[str, Any]) -> None:
+def _check_empty_scope(server: ServerOptions, options: Mapping[str, Any]) -> None:
     """Notice a variable that a script has not set. An empty group means all, and an empty namespace ``public``."""
     if options.get("prune") and options.get("group") == "" and _is_typed("group"):
         raise nacos_core.SettingsError("--group is empty, so --prune would cover all groups: name one, or omit it")
     if options.get("namespace") == "" and _is_typed("namespace"):
         usual = server.choose_namespace(None)
         if usual != DEFAULT_NAMESPACE:
-            out.note(f"--namespace is empty, which means {DEFAULT_NAMESPACE}, and not {usual}")
-
-
-def _check_namespace_exists(out: Printer, client: BlockingClient, options: Mapping[str, Any]) -> None:
-    if out.command in _CREATING and not options.get("dry_run"):
-        is_direct = all(options.get("terms", {}).get(name) is None for name in _DEFERRING)
-        confirm_namespace(out, client, options["yes"], is_warned=is_direct and out.command in _WARNED)
+            raise nacos_core.SettingsError(f"--namespace is empty: name {DEFAULT_NAMESPACE}, or omit it for {usual}")
 
 
 @contextmanager
@@ -320,13 +308,12 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
             if may_write and is_inside:
                 server.check_namespace(namespace)
             if may_write:
-                _check_empty_scope(out, server, before)
+                _check_empty_scope(server, before)
             out.target = server.build_target(namespace, options.get("group"))
             with interrupting(), server.connect(name, namespace, cache) as client:
                 if name not in _READING:
                     inside = f", namespace {client.namespace}" if is_inside else ""
                     out.hint(f"target: {server.describe()}{inside}")
-                _check_namespace_exists(out, client, options)
                 with _explaining_absence(client, options, is_inside=is_inside):
                     return handler(out, client, **options, **passed)
 

@@ -12,6 +12,7 @@ from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, STEPS_DEFA
 from nacos_core.common.text_files import from_system
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import check_choice, combine, flag, option
+from nacos_core.tools.shared.questions import choose_force
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,10 +38,10 @@ _STEPS: Final = {
 """The field of ``Steps`` for each option."""
 
 message_option: Final = option("-m", "--message", default="", help="reason for the change, for the history")
-force_option: Final = flag(
-    "--force",
-    help="also if a place of a template cannot carry the text of its value, or a content in steps does not parse",
-)
+_FORCE_HELP: Final = "confirm the objections to this write (docs/reference/objections.md)"
+force_option: Final = flag("--force", help=_FORCE_HELP)
+consent_option: Final = flag("-y", "--yes", "--force", "force", help=_FORCE_HELP)
+"""For a command whose only questions are objections."""
 wait_option: Final = flag("--wait", help="follow the change through its review, time and steps")
 
 
@@ -50,6 +51,7 @@ def reviewed(handler: Handler) -> Handler:
     @wraps(handler)
     def run(out: Printer, /, **options: Any) -> int | None:
         terms: dict[str, Any] = {name: options.pop(name) for name in _TERMS if name in options}
+        terms["force"] = choose_force(out, terms.get("force", False))
         check_choice({"--review": terms["review"], "--override": terms["override"]})
         if "steps" in options:
             terms["steps"] = _take_steps(options)

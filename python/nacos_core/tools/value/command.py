@@ -12,7 +12,7 @@ from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
 from nacos_core.tools.shared.questions import beside_question, require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import NAMESPACES, connected, live_names, namespace_option, require_namespace
-from nacos_core.tools.shared.writing import force_option, in_steps
+from nacos_core.tools.shared.writing import consent_option, force_option, in_steps
 from nacos_core.tools.value.extract import extract
 from nacos_core.tools.value.input import read_name, read_text
 
@@ -36,7 +36,7 @@ _revision_option: Final = option(
     "--revision", type=int, help="only if this is the current revision; 0: if there is none"
 )
 _checks: Final = combine(
-    flag("--dry-run", help="change nothing: check it, and show what it fills in"), force_option, _revision_option
+    flag("--dry-run", help="change nothing: check it, and show what it fills in"), _revision_option
 )
 main: Final = Group(
     "value",
@@ -50,7 +50,7 @@ main: Final = Group(
 @argument("text", required=False, help="text of a plain value; - reads stdin")
 @flag("--secret", help="the value is a secret: read it from stdin, or ask for it")
 @flag("--keep-line-break", help="keep the last line break of stdin (default: remove one)")
-@yes_option
+@consent_option
 @_checks
 @in_steps()
 @_in_namespace
@@ -61,7 +61,6 @@ def set_value(
     text: str | None,
     secret: bool,
     keep_line_break: bool,
-    yes: bool,
     terms: Terms,
     **checks: Any,
 ) -> None:
@@ -129,6 +128,7 @@ def history(out: Printer, client: BlockingClient, name: str) -> None:
 @_name_argument
 @argument("restore", metavar="REVISION", type=int, help="as `value history` lists it")
 @yes_option
+@force_option
 @_checks
 @in_steps()
 @_in_namespace
@@ -168,6 +168,7 @@ def _confirm_rollback(
 @_name_argument
 @argument("others", metavar="[NAMESPACE]...", nargs=-1, shell_complete=NAMESPACES)
 @flag("--none", help="end the sharing")
+@force_option
 @_checks
 @in_steps(is_listed=False)
 @_in_namespace

@@ -12,7 +12,7 @@ from nacos_core.tools.changes.following import describe_applied, report_submitte
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED
 from nacos_core.tools.shared.remote import connected, namespace_option
-from nacos_core.tools.shared.writing import message_option, reviewed
+from nacos_core.tools.shared.writing import force_option, message_option, reviewed
 from nacos_core.tools.value.input import read_name
 
 if TYPE_CHECKING:
@@ -44,6 +44,7 @@ def _read_rename(text: str) -> tuple[str, str]:
 @flag("--dry-run", help="only print the plan")
 @namespace_option()
 @message_option
+@force_option
 @reviewed
 @connected()
 def extract(

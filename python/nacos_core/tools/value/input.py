@@ -49,8 +49,6 @@ def read_text(out: Printer, name: str, given: str | None, *, is_secret: bool, ke
         text = _read_stdin(out, keeps_line_break=keeps_line_break)
     if len(text.encode(errors="surrogateescape")) > VALUE_BYTES_MAX:
         raise _refuse_length()
-    if is_secret and text.strip() and not keeps_line_break:
-        out.warn_of_white_space(text)
     return text
 
 

@@ -21,6 +21,7 @@ from support.patience import PATIENCE_S
 from support.reviews import REQUEST, Team
 from support.values import done
 
+pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 PROD = ("--namespace", "prod", "--group", "G")
 STEPS = ("--steps", "50", "--pause", "1")
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import msgspec
 
 from nacos_core import Change, PlanRefused, ServerRefused, Steps, connect
-from nacos_core.common.names import RECEIPT_HEADER
+from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.errors import CommandRefused
 from nacos_core.results.receipts import Receipt
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
@@ -142,7 +142,7 @@ class Case:
 
     def send(self, method, path, body=None, **fields):
         """Make a write for which the client has no method, and return its receipt."""
-        headers = {"accessToken": self.site.accounts.token, RECEIPT_HEADER: "5000"}
+        headers = {"accessToken": self.site.accounts.token, RECEIPT_HEADER: "5000", FORCE_HEADER: "true"}
         headers |= MULTIPART if body and body.startswith(b"--") else {}
         answer = call_http(self.site.port, method, path, fields, body, headers)
         if method == "GET":

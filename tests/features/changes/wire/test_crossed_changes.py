@@ -46,14 +46,10 @@ def test_removal_that_ends_only_a_release_is_a_change(client):
     assert client.config.stored("a") is None
 
 
-def test_promotion_keeps_a_version_that_came_after_its_check(server, client, monkeypatch):
+def test_promotion_keeps_a_later_formal_version(server, client):
     client.config.set("a", "formal")
     client.gray.start("a", "gray", percent=5)
-
-    def overtake(release):
-        server.config.publish("a", "hotfix")
-
-    monkeypatch.setattr("nacos_core.client.administration.gray.describe_formal_change", overtake)
+    server.config.publish("a", "hotfix")
     with pytest.raises(ServerRefused, match="would undo"):
         client.gray.promote("a")
     assert client.config.stored("a").content == "hotfix"

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from nacos_core import CasMismatch, PlanRefused, ServerRefused, Steps, connect
+from nacos_core import CasMismatch, ServerRefused, Steps, connect
 from nacos_core.client.administration import forecasts
 from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
@@ -20,6 +20,7 @@ from support.commands import Commands
 from support.reviews import User
 from support.terminals import type_in
 
+pytestmark = pytest.mark.confirms("replaces-content")
 NAME = "app.yaml"
 KEY = ("public", "DEFAULT_GROUP", NAME)
 BASE = "pool: 5\nlevel: info\n"
@@ -94,7 +95,7 @@ def effects_of(answer):
 
 def test_key_that_is_set_back_names_the_rollout_and_its_abort(server, client):
     rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
-    printed = Commands(server.url).run("config", "key", "set", NAME, "pool", "5", "--json")
+    printed = Commands(server.url).run("config", "key", "set", NAME, "pool", "5", "--json", "--force")
     assert (printed.code, printed.json()["state"]) == (0, "unchanged")
     assert f"will replace this version: `nacos-core changes undo {rollout.id}" in printed.err
     assert [each["command"] for each in printed.json()["meetings"]] == [f"nacos-core changes undo {rollout.id}"]
@@ -108,7 +109,7 @@ def test_terminal_offers_to_abort_the_rollout(server, client, line, answer, is_a
     client.values.set("host", "db1")
     client.config.set(NAME, BASE + "host: ${{ host }}\n", values=True)
     rollout = client.values.set("host", "db2", steps=STEPS)
-    printed = type_in(f"{line} --server {server.url}", answer)
+    printed = type_in(f"{line} --server {server.url}", f"y\n{answer}")
     assert printed.code == 0
     assert printed.err.count(f"Abort {rollout.id}") == 1
     assert (state_of(client, rollout) == "aborted") == is_aborted
@@ -122,6 +123,7 @@ def test_dry_run_offers_no_abort(server, client):
     assert client.changes.get(rollout).change.is_open
 
 
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_rollout_has_ended_when_the_answer_says_so(client):
     rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
     assert effects_of(client.config.set(NAME, "pool: 6\n")) == [(rollout.id, "aborts")]
@@ -137,6 +139,7 @@ def test_new_gray_release_names_the_schedule_that_it_hides(client):
     assert effects_of(client.gray.start(NAME, "pool: 6\n", percent=5)) == [(schedule.id, "hides")]
 
 
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_repeated_schedule_is_refused_while_the_first_is_outdated(client):
     first = client.keys.set(NAME, "pool", 30, at=after(1))
     repeated = client.keys.set(NAME, "pool", 30, at=after(2))
@@ -154,6 +157,7 @@ def test_same_keys_move_their_request_to_another_time():
         assert client.changes.get(request).change.due_time == round(later.timestamp() * 1000)
 
 
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_same_keys_renew_their_request_after_a_changed_value():
     with open_team("rw") as (_, client, _):
         client.values.set("host", "db1")
@@ -167,6 +171,7 @@ def test_same_keys_renew_their_request_after_a_changed_value():
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize(("values", "effect"), [({"level": "warn"}, "outdated"), ({"pool": 5}, "revives")])
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, effect):
     late = client.keys.set(NAME, "pool", 30, at=after(2))
     client.keys.set(NAME, "pool", 7)
@@ -175,6 +180,7 @@ def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, ef
     assert client.changes.get(late).change.is_stale == (effect == "outdated")
 
 
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_undo_warns_of_the_schedule_that_it_revives(client):
     schedule = client.keys.set(NAME, "pool", 30, at=after(1))
     early = client.keys.set(NAME, "pool", 30)
@@ -184,6 +190,7 @@ def test_undo_warns_of_the_schedule_that_it_revives(client):
     assert f'changes.withdraw("{schedule.id}")' in warning
 
 
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_dry_run_foresees_a_schedule_behind_another_one(client):
     first, second = client.keys.set(NAME, "pool", 30, at=after(1)), client.keys.set(NAME, "level", "x", at=after(2))
     expected = [(first.id, "follows"), (second.id, "outdates")]
@@ -193,6 +200,7 @@ def test_dry_run_foresees_a_schedule_behind_another_one(client):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("ending", ["withdraw", "reject", "abort"])
+@pytest.mark.confirms("ends-change", "revives-change")
 def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
     with open_team("rw") as (_, client, ann):
         first = client.config.set(NAME, "pool: 6\n", **({"steps": STEPS} if ending == "abort" else {"at": after(1)}))
@@ -205,6 +213,8 @@ def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("way", ["steps", "at"])
+@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("overtaken")
 def test_writer_learns_of_no_change_that_it_may_not_view(way):
     with open_team("w") as (_, client, ann):
         client.config.set(NAME, "pool: 6\n", **{way: STEPS if way == "steps" else after(1)})
@@ -275,19 +285,6 @@ def test_stop_on_drift_spares_a_scheduled_key_that_follows(client, folder, conte
 
 
 @pytest.mark.thorough
-def test_server_without_a_forecast_stops_for_any_shared_item(client, folder, monkeypatch):
-    async def lack(*arguments, **flags):
-        return None
-
-    schedule = client.keys.set(NAME, "pool", 30, at=after(1))
-    monkeypatch.setattr(forecasts, "foresee", lack)
-    commit(folder, "pool: 5\nlevel: warn\n")
-    with pytest.raises(PlanRefused) as refusal:
-        client.config.apply(folder, stop_on_drift=True)
-    assert refusal.value.plan.open_changes[0].explanation.startswith(f"{schedule.id} changes")
-
-
-@pytest.mark.thorough
 def test_reader_gets_the_forecast_of_a_plan_in_parts(folder, monkeypatch):
     monkeypatch.setattr(forecasts, "CHANGES_COUNT_MAX", 1)
     with open_team("r") as (_, client, ann):
@@ -336,7 +333,7 @@ def test_computed_write_aborts_no_rollout_that_overtook_it(server, client, folde
         "key": lambda: client.keys.set(NAME, "level", "warn"),
         "edit": lambda: client.config.set(NAME, "pool: 7\n", cas_md5=client.config.stored(NAME).md5),
         "undo": lambda: client.changes.undo(last),
-        "apply": lambda: client.config.apply(folder, stop_on_drift=True),
+        "apply": lambda: client.config.apply(folder),
     }
     overtakers.append(start_rollout(server))
     with pytest.raises(ServerRefused, match="would revert that"):

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from features.config.process.test_config_folders import Folder, before_writing
-from nacos_core.features.config.api import drift
 from nacos_core.tools.config import command as config
 from nacos_core.tools.value import command as value
 from support import stopped
@@ -54,9 +53,9 @@ def test_every_kind_of_change_is_named_and_stops(server: nacos_core.testing.Serv
     assert (folder.run("plan", "--prune"), folder.run("apply", *STOP)) == (0, 1)
     assert server.config.get("a.txt").text == "50"
     for pattern in (
-        r"a\.txt was changed on the server since the last apply \(by .*: incident 42\)\. The apply replaces",
-        r"b\.txt was removed on the server since .*: broken\)\. The apply creates it again",
-        r"new\.txt was written on the server, .*: switch\)\. The apply removes it",
+        r"a\.txt was changed on the server since the last apply \(by .*: incident 42\), and the apply would undo that",
+        r"b\.txt was removed on the server since .*: broken\)",
+        r"new\.txt was written on the server, .*: switch\)",
         r"the value public/host was changed .*: failover\)",
         r"the value public/port was removed .*: unused\)",
     ):
@@ -73,10 +72,11 @@ def test_every_kind_of_change_is_named_and_stops(server: nacos_core.testing.Serv
     assert (folder.run("apply", *STOP), folder.errors) == (0, "")
 
 
-def test_apply_without_the_option_warns_and_goes_on(server: nacos_core.testing.Server, folder: Folder) -> None:
+def test_apply_without_the_option_needs_a_confirmation(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/a.txt": "11"})
     assert (folder.run("apply"), folder.run("undo", "2", "-m", "too large")) == (0, 0)
-    assert (folder.run("apply"), "too large" in folder.errors, server.config.get("a.txt").text) == (0, True, "11")
+    assert (folder.run("apply"), "too large" in folder.errors, server.config.get("a.txt").text) == (1, True, "10")
+    assert (folder.run("apply", "--force"), server.config.get("a.txt").text) == (0, "11")
 
 
 @pytest.mark.thorough
@@ -112,14 +112,10 @@ def test_change_during_an_apply_is_not_confirmed(
     assert folder.run("apply", *STOP) == 1
 
 
-def test_unknown_is_not_shown_as_fine(
-    server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unknown_is_not_shown_as_fine(server: nacos_core.testing.Server, folder: Folder) -> None:
     server.config.remove("b.txt")
     server.advance(seconds=40 * 86_400)
     assert (folder.run("apply", *STOP), "the history no longer has author" in folder.errors) == (1, True), folder.errors
-    monkeypatch.setattr(drift, "records_folders", lambda *_: False)
-    assert (folder.run("apply", *STOP), "cannot tell whether" in folder.errors) == (1, True)
     assert folder.run("apply", *STOP, "--accept-drift", find_code(folder)) == 0
     assert (folder.run("apply", *STOP), folder.errors) == (0, "")
 

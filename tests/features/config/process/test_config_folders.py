@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
     import nacos_core.testing
 
+pytestmark = pytest.mark.confirms("undoes-change")
 APPLY = "/nacos/v3/admin/cs/apply"
 SCHEMA = '{"required": ["port"]}'
 
@@ -484,7 +485,7 @@ def test_pipeline_plans_and_applies_with_its_rights(
     assert send(folder.url, "POST", "/nacos/v3/admin/core/namespace", form, token=accounts.token).status == 200
     assert send(folder.url, "GET", f"{APPLY}/list", {}, token=stranger).json["data"] == []
     assert (own.run("apply", "--prune", *login), own.run("export", *login)) == (0, 0), own.errors
-    assert (os.listdir(own.path), "1 configurations of dev" in own.output) == (["namespaces"], True)
+    assert (os.listdir(own.path / "namespaces"), "1 configurations of dev" in own.output) == (["dev"], True)
     assert send(folder.url, "GET", APPLY, {"id": "1"}, token=stranger).status == 403
     assert send(folder.url, "POST", APPLY, {}, {"newNamespaces": ["dev"]}, stranger).status == 403
     statuses = [

@@ -94,7 +94,7 @@ def test_formal_change_during_a_release_is_reported_and_protected(commands: Comm
         code, _, errors = commands.run(*change)
         assert (code, "the gray release percent is running, and its clients do not get" in errors) == (0, True)
     code, _, errors = commands.run("gray", "promote", "a.yaml")
-    assert (code, "after the gray release percent began; a promotion would undo that" in errors) == (1, True)
+    assert (code, "after the gray release began, and a promotion would undo that" in errors) == (1, True)
     assert commands.succeed("get", "a.yaml") == "v: 3"
     commands.succeed("gray", "promote", "a.yaml", "--force")
     assert commands.succeed("get", "a.yaml") == "v: 2"
@@ -151,8 +151,7 @@ def test_plan_says_that_a_long_content_is_not_checked(commands: Commands, tmp_pa
 def test_schema_file_without_a_schema_is_refused(commands: Commands, tmp_path: Path) -> None:
     file = tmp_path / "schema.json"
     file.write_text('{"required": ["v"]}')
-    code, _, errors = commands.run("set", "a.yaml", "v: 2", "--schema", str(file))
-    assert (code, "is stored, but not enforced: the server checks no content" in errors) == (0, True)
+    commands.succeed("set", "a.yaml", "v: 2", "--schema", str(file))
     for data, why in [
         *((blank, "is empty; to remove the schema, use --no-schema") for blank in (b"", b" \r\n", b"\xef\xbb\xbf")),
         (b'{"required": ', "is not JSON"),
@@ -163,9 +162,9 @@ def test_schema_file_without_a_schema_is_refused(commands: Commands, tmp_path: P
         assert (code, why in errors) == (2, True), errors
     shown = commands.json("get", "a.yaml")
     assert (shown["content"], shown["schema"]) == ("v: 2", '{"required": ["v"]}')
-    assert "--config-validation is off" in shown["whySchemaIsNotEnforced"]
-    assert "and the type is properties" in commands.run("set", "a.yaml", "v=2", "--type", "properties")[2]
-    commands.succeed("set", "a.yaml", "v=3", "--no-schema")
+    assert shown["whySchemaIsNotEnforced"] is None
+    assert "does not apply to the type properties" in commands.run("set", "a.yaml", "v=2", "--type", "properties")[2]
+    commands.succeed("set", "a.yaml", "v: 3", "--no-schema")
     assert commands.json("get", "a.yaml")["schema"] is None
 
 

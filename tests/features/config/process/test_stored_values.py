@@ -7,6 +7,8 @@ from support import stopped
 from support.reviews import User
 from support.values import APPLY, done, publish_template, served, set_value
 
+pytestmark = pytest.mark.confirms("unknown-namespace")
+
 
 def write_and_rotate(user):
     """Return the id of the apply that changed the secret."""

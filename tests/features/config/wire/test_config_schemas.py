@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import signal
 import sys
 import time
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -197,24 +199,13 @@ def test_rollback_restores_the_schema_of_that_version(config: Config) -> None:
     assert (config.published_content(), config.ask("GET", ADMIN).json["data"]["schema"]) == (RIGHT, SCHEMA)
 
 
-def test_rollback_to_invalid_content_is_refused(tmp_path: Path) -> None:
-    with NodeThread(tmp_path, "--config-validation", "warn") as node:
-        config = Config(node)
-        for content in (WRONG, RIGHT):
-            assert config.publish(content).json["data"] is True
-        (newest, oldest) = config.events()
-        node.stop()
-        assert node.errors.count(config.schema_error(NO_INTEGER)) == 1, "its publication logged one warning"
-        node.arguments = ["--config-validation", "error"]
-        node.start()
-        refused = config.ask("POST", f"{HISTORY}/rollback", nid=newest["id"])
-        assert (refused.status, refused.json["code"], refused.json["data"]) == (
-            400,
-            20002,
-            config.schema_error(NO_INTEGER),
-        )
-        assert config.published_content() == RIGHT
-        refused = config.ask("POST", f"{HISTORY}/rollback", nid=oldest["id"])
+def test_rollback_to_invalid_content_is_refused(node: NodeThread) -> None:
+    config = Config(node)
+    assert config.ask("POST", ADMIN, content=WRONG, type="yaml").json["data"] is True
+    assert config.publish(RIGHT).json["data"] is True
+    for event in config.events():
+        refused = config.ask("POST", f"{HISTORY}/rollback", nid=event["id"])
+        assert (refused.status, refused.json["code"]) == (400, 20002)
         assert (refused.json["data"], config.published_content()) == (config.schema_error(NO_INTEGER), RIGHT)
 
 
@@ -253,13 +244,15 @@ def test_overwriting_clone_and_import_keep_the_schema(node: NodeThread, path: st
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_with_one_invalid_config_publishes_nothing(node: NodeThread, path: str, tmp_path: Path) -> None:
-    with NodeThread(tmp_path) as lax:
-        source, target = ConfigNamespace(lax), ConfigNamespace(node)
-        publish_to(source, "a", RIGHT)
-        publish_to(source, "b", WRONG)
-        archive = source.export(f"{ADMIN}/export").content
-    refused = target.upload(path, archive, policy="OVERWRITE")
+def test_import_with_one_invalid_config_publishes_nothing(node: NodeThread, path: str) -> None:
+    source, target, archive = ConfigNamespace(node), ConfigNamespace(node), io.BytesIO()
+    for name in "ab":
+        publish_to(source, name, RIGHT)
+    exported = zipfile.ZipFile(io.BytesIO(source.export(f"{ADMIN}/export").content))
+    with zipfile.ZipFile(archive, "w") as edited:
+        for name in exported.namelist():
+            edited.writestr(name, WRONG if name == "G/b" else exported.read(name))
+    refused = target.upload(path, archive.getvalue(), policy="OVERWRITE")
     why = f"the content of G/b does not conform to its schema: {NO_INTEGER}"
     assert (refused.status, refused.json["code"], why in refused.json["message"]) == (200, 100004, True)
     assert target.listed() == []

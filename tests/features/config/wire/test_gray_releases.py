@@ -300,6 +300,7 @@ def test_v1_beta_is_queried_and_removed(config: Config) -> None:
 
 
 @pytest.mark.parametrize("path", [ADMIN, CONSOLE])
+@pytest.mark.confirms("undoes-change")
 def test_gray_releases_are_listed_promoted_and_removed(config: Config, path: str) -> None:
     config.publish_with_beta()
     config.publish("1", grayPercent="0")

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+pytestmark = pytest.mark.confirms("ends-change")
 REVIEW = {"review": "open", "changeMessage": "why"}
 
 
@@ -181,8 +182,9 @@ def test_new_spelling_of_its_key_outdates_a_request(site: Site) -> None:
 
 
 def test_each_warning_has_a_code(site: Site) -> None:
-    waiting = change(site.ann, {"x": "1.10"}, **site.at(9)).json["data"]
-    assert [(each["code"], each["instead"]) for each in waiting["codedWarnings"]] == [("loses-digits", "text")]
+    done(change(site.ann, {"timeout": "1"}))
+    waiting = change(site.ann, {"x": "2", "timeuot": "2"}, **site.at(9)).json["data"]
+    assert [each["code"] for each in waiting["codedWarnings"]] == ["similar-key"]
     checked = change(site.bob, {"x": "no"}, dryRun="true").json["data"]
     coded = checked["codedWarnings"]
     assert [each["text"] for each in coded] == checked["warnings"]

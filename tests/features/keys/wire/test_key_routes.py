@@ -96,6 +96,7 @@ def test_missing_encrypted_and_protected_configurations_are_refused(team: Team, 
     assert "in the place of a stored secret" in refusal(change(team.ann, {"db.password": "******"}, **own))
 
 
+@pytest.mark.confirms("unfilled-reference")
 def test_value_changes_no_template_state(team: Team, own: dict[str, Any]) -> None:
     done(set_value(team.ann, "host", "db1", namespaceId="public"))
     done(change(team.ann, {"name": "${{ host }}"}, **own))
@@ -237,9 +238,8 @@ def test_work_beyond_the_limits_is_refused_and_the_next_request_is_served(
         done(change(user, {"a": "2"}))
 
 
-def test_key_change_says_that_a_schema_is_not_enforced(team: Team, own: dict[str, Any]) -> None:
+def test_key_change_must_fit_the_schema(team: Team, own: dict[str, Any]) -> None:
     assert change(team.ann, {"name": "a"}, **own).json["data"]["warnings"] == []
     done(team.ann.publish(CONTENT, type="yaml", schema='{"properties": {"name": {"maxLength": 4}}}', **own))
     for terms in ({"dryRun": "true"}, {}):
-        (warning,) = change(team.ann, {"name": "too long"}, **own, **terms).json["data"]["warnings"]
-        assert warning.startswith(f"the schema of {own['dataId']} is stored, but not enforced")
+        assert "does not conform" in change(team.ann, {"name": "too long"}, **own, **terms).json["data"]

@@ -85,7 +85,7 @@ def test_change_is_requested_shown_and_approved(shell: Shell) -> None:
     id = shell.request("config set a.yaml", "threads: 3", "--tags", "t", "--description", "d", "--application", "p")
     assert [each["after"] for each in shell.json("bob", f"review show {id}")["changes"][0]["fields"]] == ["p", "t", "d"]
     assert "protected" in shell.do("bob", "namespace list")
-    assert "content is not yaml" in shell.run("ann", "config set a.yaml", "a: [", "--review", "broken")[2]
+    assert "content is not yaml" in shell.run("ann", "config set a.yaml", "a: [", "--review", "broken", "--force")[2]
     assert "content is not yaml" in shell.run("nacos", "config set a.yaml", "a: [", "--override", "broken")[2]
 
 

@@ -12,6 +12,7 @@ from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import Team, upload_of
 
+pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 NAME = "a.yaml"
 TODAY = "x: 1\ny: 1\npassword: retired-123456\n"
 OTHER = "x: 9\ny: 1\npassword: rotated-123456\n"
@@ -104,9 +105,9 @@ def test_md5_of_the_planned_content_is_accepted(server, client, terms):
     assert BOTH in (read(client), *(each.version.content for each in client.gray.list(NAME)))
 
 
-def test_promotion_with_overwrite_replaces_the_planned_content(server, client):
+def test_confirmed_promotion_replaces_the_planned_content(server, client):
     client.config.set(NAME, OTHER, at=at(1))
-    promote_release(client, at=at(2), overwrite=True)
+    promote_release(client, at=at(2), force=True)
     server.advance(seconds=7300)
     assert read(client) == EDITED
 

@@ -15,6 +15,7 @@ from support.patience import wait_until
 from support.reviews import Team, id_of
 from support.values import done, publish_template, served, set_value
 
+pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 STEPS = ("--steps", "25,100", "--pause", "10m")
 
 

@@ -9,6 +9,8 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, User, id_of, upload_of
 from support.values import done, publish_template, refusal, roll_out, served, set_value
 
+pytestmark = pytest.mark.confirms("ends-change", "replaces-content", "plain-secret", "unknown-namespace")
+
 
 @pytest.fixture
 def server():

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     import nacos_core.testing
 
+pytestmark = pytest.mark.confirms("unknown-namespace", "replaces-content")
 SECRET = "s3cr3t-Xq9"
 TEMPLATE = "host: ${{ db.host }}\nword: ${{ db.password }}\n"
 SEEDS = {
@@ -48,15 +49,12 @@ def read(nacos: Commands, name: str = "app.yaml", *options: str) -> dict[str, st
     return dict(yaml.safe_load(nacos.ok("config", "get", name, *options)))
 
 
-@pytest.mark.parametrize(("text", "warns"), [(b"a${b}c", True), (b"a#{b", True), (b"}a${b$#", False)])
-def test_secret_that_spring_would_resolve_gets_a_warning(nacos: Commands, text: bytes, warns: bool) -> None:
-    printed = nacos.run("value", "set", "db.password", "--secret", stdin=text)
-    assert (printed.code, "Spring" in printed.err, read(nacos)["word"]) == (0, warns, text.decode())
-
-
-def test_mistyped_namespace_gets_a_warning(nacos: Commands) -> None:
-    printed = nacos.run("value", "set", "db.password", "--secret", "--namespace", "prdo", stdin=b"new-secret")
-    assert (printed.code, "there is no namespace prdo" in printed.err) == (0, True)
+@pytest.mark.parametrize(("text", "is_doubted"), [("a${b}c", True), ("a#{b", True), (" a", True), ("}a${b$#", False)])
+def test_secret_that_may_be_misread_needs_a_confirmation(nacos: Commands, text: str, is_doubted: bool) -> None:
+    printed = nacos.run("value", "set", "db.password", "--secret", stdin=text.encode())
+    assert (printed.code, read(nacos)["word"]) == ((1, SECRET) if is_doubted else (0, text))
+    nacos.ok("value", "set", "db.password", "--secret", "--force", stdin=text.encode())
+    assert read(nacos)["word"] == text
 
 
 def test_rollback_ends_a_template_only_with_no_values(nacos: Commands) -> None:
@@ -90,6 +88,7 @@ def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     ],
 )
 @pytest.mark.thorough
+@pytest.mark.confirms("doubtful-secret")
 def test_stdin_loses_one_final_line_break(nacos: Commands, given: bytes, options: tuple[str, ...], stored: str) -> None:
     nacos.ok("value", "set", "db.password", "--secret", *options, stdin=given)
     assert nacos.ok("value", "get", "db.password", "--reveal") == read(nacos)["word"] == stored
@@ -205,7 +204,7 @@ def test_references_in_a_plain_content_are_pointed_out(nacos: Commands, command:
     for name, options, is_warned in (("a", (), True), ("b", ("--no-values",), False), ("c", ("--values",), False)):
         nacos.ok("config", "set", name, "plain")
         printed = nacos.run(*command, name, *options, "${{ db.host }}")
-        assert (printed.code, "as it is written" in printed.err) == (0, is_warned), printed
+        assert (printed.code, "as it is written" in printed.err) == (int(is_warned), is_warned), printed
     assert "as it is written" not in nacos.run(*command, "app.yaml", "a: ${{ db.host }}").err
 
 
@@ -319,6 +318,7 @@ def test_unfit_text_needs_the_option_force(nacos: Commands) -> None:
     assert nacos.ok("config", "get", "b.ini").strip() == "a=a;b"
 
 
+@pytest.mark.confirms("plain-secret")
 def test_namespace_with_secrets_is_removed_only_by_force(nacos: Commands) -> None:
     nacos.ok("namespace", "add", "dev")
     nacos.ok("value", "set", "db.key", "a", "--namespace", "dev")

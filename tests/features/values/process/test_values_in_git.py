@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     import nacos_core.testing
 
+pytestmark = pytest.mark.confirms("unknown-namespace", "undoes-change")
 SECRET = "s3cr3t-Xq9"
 SCHEMA = {"properties": {"word": {"minLength": 8}, "pool": {"type": "integer", "maximum": 100}}}
 COMMON = "common/shop/configs"
@@ -184,6 +185,7 @@ def test_group_and_namespace_limit_the_values(team: Team) -> None:
     assert (team.read("dev")["pool"], team.read("prod")["pool"]) == (2, 4)
 
 
+@pytest.mark.confirms("plain-secret")
 def test_secret_is_shared_and_made_without_its_text(team: Team) -> None:
     team.ok("value", "set", "token", "plain-so-far", "--namespace", "prod")
     declared = "pool: 50\ntoken: {secret: true}\ndb.password: {secret: true, sharedWith: [public]}"
@@ -226,8 +228,9 @@ def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None
 
 def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
     team.write({"configs/ci.txt": "${{ github.sha }}"})
-    assert "ci.txt is not marked as a template" in team.run("config", "apply", team.path).err
+    assert "ci.txt is no template" in team.run("config", "apply", team.path).err
     team.write({"configs/.metadata.yml": "metadata: [{dataId: ci.txt, group: DEFAULT_GROUP, values: false}]"})
+    team.ok("config", "apply", team.path)
     team.ok("config", "export", "--folder", team.path)
     assert (team.is_in_step(), team.ok("config", "get", "ci.txt")) == (True, "${{ github.sha }}")
 

@@ -129,6 +129,7 @@ def test_gray_release_follows_its_values_and_is_promoted_as_a_template(admin):
     assert (served(admin), admin.content()) == ("new: third-secret\n", "new: ${{ db.password }}\n")
 
 
+@pytest.mark.confirms("undoes-change")
 def test_plain_gray_release_is_not_promoted_over_a_template(admin):
     key = KEY | {"dataId": "b.yaml"}
     done(admin.publish("a: 1", **key, tag="blue"))

@@ -11,6 +11,7 @@ from support.reviews import CONFIG, KEY, REQUEST, id_of, upload_of
 from support.values import APPLY, apply, done, publish_template, refusal, served, set_value
 
 TEMPLATE, PLAIN, UNFIT = "a: 1\npassword: ${PW:${{ pw }}}\n", "password: ${{ pw }}\n", "x7}Kp9"
+pytestmark = pytest.mark.confirms("plain-secret", "ends-change")
 HISTORY = "/nacos/v3/admin/cs/history"
 FORCE = {"force": "true"}
 
@@ -29,7 +30,7 @@ def test_each_change_of_a_value_needs_force(admin):
     assert_needs_force(lambda **more: set_value(admin, "pw", UNFIT, dryRun="true", **more))
     assert served(admin) == "a: 1\npassword: ${PW:first}\n"
     forced = assert_needs_force(lambda **more: set_value(admin, "pw", UNFIT, **more))
-    assert (len(forced["warnings"]), served(admin)) == (1, "a: 1\npassword: ${PW:x7}Kp9}\n")
+    assert served(admin) == "a: 1\npassword: ${PW:x7}Kp9}\n"
     refusal(set_value(admin, "pw", UNFIT))  # or it would confirm a guess
     for write in (
         lambda id, **more: admin.ask("POST", f"{APPLY}/undo", id=id, **more),

@@ -10,6 +10,7 @@ from nacos_core.features.webhooks.state import Webhooks
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, User, id_of
 from support.values import APPLY, VALUE, done, publish_template, refusal, served, set_value, show_value
 
+pytestmark = pytest.mark.confirms("plain-secret")
 TEMPLATE = "password: ${{ db.password }}\n"
 NAME = {"namespaceId": "prod", "name": "db.password"}
 
@@ -233,13 +234,16 @@ def test_secret_appears_in_no_view_for_people(team, server):
     assert [each["dataId"] for each in found["pageItems"]] == ["copied.yaml"]
 
 
-def test_value_for_an_unknown_namespace_gets_a_warning(admin):
+def test_value_for_an_unknown_namespace_needs_a_confirmation(admin):
     warning, typo = "there is no namespace prdo", {"namespaceId": "prdo"}
     for fields in ({"dryRun": "true"}, {}, OPEN):
         assert warning in set_value(admin, "a", str(fields), **typo, **fields).text
     body = {"values": [{"name": "b", "revision": 0, "value": "1"} | typo]}
-    assert warning in done(admin.ask("POST", APPLY, json.dumps(body).encode()))["warnings"][0]
+    assert warning in admin.ask("POST", APPLY, json.dumps(body).encode()).text
+    done(admin.ask("POST", APPLY, json.dumps(body).encode(), force="unknown-namespace"))
+    done(set_value(admin, "a", "1", **typo))
     usage = admin.do("GET", "/nacos/v3/console/core/namespace/usage")["namespaces"]
     assert [(each["namespace"], each["values"]) for each in usage] == [("public", 0), ("prod", 1), ("prdo", 2)]
     done(admin.publish("a: 1", namespaceId="used"))
-    assert not any("warnings" in done(set_value(admin, "c", "1", namespaceId=it)) for it in ("prod", "public", "used"))
+    for each in ("prod", "public", "used"):
+        done(set_value(admin, "c", "1", namespaceId=each))

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple, cast
 import msgspec
 
 from nacos_core.client.administration import rollouts
-from nacos_core.client.administration.folders import checkout, line_ends, meetings, open_changes
+from nacos_core.client.administration.folders import checkout, exports, line_ends, meetings, open_changes
 from nacos_core.client.administration.folders import drift as config_drift
 from nacos_core.client.administration.folders import plan as config_plan
 from nacos_core.client.administration.folders.describing import describe_plan
@@ -37,6 +37,9 @@ from nacos_core.client.errors import PlanRefused, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.objections import Objection
+from nacos_core.common.suggestions import explain_unknown_namespace, most_similar
+from nacos_core.domain.config.objections import object_to_namespace
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
@@ -75,6 +78,8 @@ class Run:
         self._group, self._prunes = options.get("group", ""), options.get("prune", False)
         self._stops_on_drift = options.get("stop_on_drift", False) or bool(options.get("accept_drift", "").strip())
         self._message = read_message(self._remote.reason)
+        if not options.get("check", True):
+            self._remote.accept("invalid-syntax", "unchecked")
 
     async def plan(self) -> applies.Plan:
         """Compare the folder with the server."""
@@ -94,6 +99,7 @@ class Run:
             raise PlanRefused("nothing was applied", shown)
         if shown.errors:
             raise PlanRefused(f"nothing was applied: {'; '.join(shown.errors)}", shown)
+        await self._remote.settle(shown.objections)
 
         # Requests end afterwards where possible, so that a refused apply leaves them.
         replaced = prepared.with_effect("replaced")
@@ -112,12 +118,9 @@ class Run:
         if is_recorded:
             await _record(server, drift.unconfirmed)
         query = {"folder": "true"} if is_recorded else {}
-        if (
-            self._stops_on_drift
-            and not self._remote.review
-            and not any(each.is_rollout for each in prepared.shown.meetings)
-        ):
-            query["keepBase"] = "true"  # the server then refuses to abort a rollout that has begun since the plan
+        is_sparing = not (self._remote.review or self._remote.has_confirmed("ends-change"))
+        if is_sparing and not any(each.is_rollout for each in prepared.shown.meetings):
+            query["keepBase"] = "true"  # the members then refuse to abort a rollout that overtakes the objections
         if repeated := prepared.with_effect("repeated"):
             return repeated[0].resume()
         if not found.has_changes:
@@ -173,8 +176,11 @@ class Run:
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
         outlook = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
-        drift = await config_drift.find_drift(server, found, is_author=terms is not None)
-        drift = drift._replace(ended=outlook.ended)
+        drift = await config_drift.find_drift(server, found, exports.read(self._root), is_author=terms is not None)
+        of_changes = [each for each in outlook.objections if each.code == "ends-change"]
+        drift = drift._replace(ended=[each.arguments["id"] for each in of_changes])
+        if drift.is_doubtful and self._scope.get("accept_drift", "").strip() == drift.code:
+            self._remote.accept(*(each.code for each in (*drift.objections, *of_changes)))
         shown = describe_plan(found, drift, opened, is_revealed=reveals)
         shown.meetings = outlook.meetings
 
@@ -184,7 +190,10 @@ class Run:
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
         shown.warnings += _warn_of_server(server, found, outlook, opened)
-        shown.warnings += drift.list_warnings()
+        if drift.obstacle and drift.is_doubtful:
+            shown.warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
+        objections = (*drift.objections, *outlook.objections, *self._list_objections(found))
+        shown.objections = self._remote.select_unconfirmed(objections)
         return _Prepared(server, found, drift, opened, shown)
 
     def _check_group(self, found: Plan) -> None:
@@ -218,19 +227,31 @@ class Run:
             keep = f"export into another folder, and commit its files of the group {group}"
         undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
         if drift.ended and not drift.undone:
-            ends = respell(" and ".join(f"`{command}`" for command in drift.ended.values()))
-            keep = f"wait for its end and export it, or put it into the folder and then run {ends}"
+            keep = f"wait for its end and export it, or put it into the folder and end {' and '.join(drift.ended)}"
             return f"stopped ({why}). To keep the change by hand, {keep}. To give it up, {undo}"
         if drift.obstacle:
             return f"stopped ({why}): check the differences, then {undo}"
         return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
 
-    def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
+    def _list_objections(self, found: Plan) -> Iterator[Objection]:
+        """Yield those that need the folder or the settings of the client, which the server does not know."""
         own = self._remote.namespace
         changed = {each.key[0] for each in found.steps} | {each.key[0] for each in found.values.steps}
         if self._scope.get("namespace") is None and own != DEFAULT_NAMESPACE and changed - {own}:
             source = option("a context or NACOS_CORE_NAMESPACE", "the namespace of the client")
-            yield f"{source} does not limit a folder to {own}: {option('--namespace', 'the argument namespace')} does"
+            text = (
+                f"this changes {', '.join(sorted(changed - {own}))}, because {source} does not limit a folder to {own}"
+            )
+            yield Objection("other-namespace", text, f"{option('--namespace', 'the argument namespace')} does")
+        for id in found.new_namespaces:  # a folder names new namespaces all the time, but rarely such a similar one
+            if id != self._scope.get("namespace") and most_similar(id, found.known_namespaces, 0.7):
+                yield object_to_namespace(id, explain_unknown_namespace(id, found.known_namespaces))
+        for step in found.steps:
+            if step.old is None and step.name.endswith((".orig", ".rej", ".bak")):
+                text = f"{step.name} looks like a backup of an editor or of Git"
+                yield Objection("stray-file", text, "delete the file", step.name)
+
+    def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
         for key, is_stored in found.blank.items():
             if not is_stored:
                 yield f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}"
@@ -252,11 +273,11 @@ async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
 
 def _warn_of_server(server: AnyServer, found: Plan, outlook: Outlook, opened: list[OpenChange]) -> Iterator[str]:
     """Name the meetings that the list of open changes lacks, and say if the server cannot apply a plan as a whole."""
-    listed = {each.id for each in opened}
+    listed = {each.id for each in opened} | {each.arguments.get("id") for each in outlook.objections}
     yield from map(respell, list_warnings(each for each in outlook.meetings if each.id not in listed))
     yield from outlook.warnings
     if not found.is_atomic:
-        yield f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})"
+        yield f"{_NOT_ATOMIC} ({server.kind})"
 
 
 def _gives_new_content(found: Plan) -> bool:
@@ -276,8 +297,6 @@ async def _record(server: AnyServer, revisions: dict[Key, str]) -> None:
 
 def _find_accidents(found: Plan) -> Iterator[str]:
     for step in found.steps:
-        if step.old is None and step.name.endswith((".orig", ".rej", ".bak")):
-            yield f"{step.name} looks like a backup of an editor or of Git"
         contents = {each.content for each in (step.old and step.old.config, step.new) if each}
         if len(set(map(to_lf, contents))) < len(contents):
             auto = option("--line-ends auto", "line_ends='auto'")

@@ -1,23 +1,21 @@
 """The changes on the server that a plan would undo: those since the last apply of a folder (docs/reference/git.md)."""
 
 import hashlib
-from collections.abc import Iterator, Mapping
-from types import MappingProxyType
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import astuple
 
 from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan
-from nacos_core.client.administration.notes import format_time
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import AnyServer
-from nacos_core.client.errors import NotFound
 from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
-from nacos_core.results.applies import Action, DriftedItem, FoundDrift, ServerChange, Standings, VersionStanding
+from nacos_core.results.applies import Action, DriftedItem, FoundDrift, Standings, VersionStanding
 
 _CODE_CHARACTERS: Final = 8
-_EFFECTS: Final = {"create": "creates it again", "change": "replaces that version", "remove": "removes it"}
 
 
 class Undone(NamedTuple):
@@ -27,19 +25,6 @@ class Undone(NamedTuple):
     action: str
     found: VersionStanding
 
-    def explain(self) -> str:
-        """Return what has happened, by whom and why, and what the apply does with it."""
-        name = f"the value {self.key[0]}/{self.key[2]}" if self.key[1] == VALUE_GROUP else "/".join(self.key)
-        verb = "removed" if self.action == "create" else "changed"
-        if self.found.standing == "other-user":
-            event = f"was last applied from a folder of {self.found.folder_user}"
-        elif self.found.standing == "changed":
-            event = f"was {verb} on the server since the last apply"
-        else:
-            event = f"was {verb.replace('changed', 'written')} on the server, and no apply has confirmed that"
-        authors = "; ".join(map(_describe_change, self.found.changes)) or "the history no longer has author and reason"
-        return f"{name} {event} ({authors}). The apply {_EFFECTS[self.action]}"
-
 
 class Drift(NamedTuple):
     """The result of the comparison."""
@@ -47,11 +32,11 @@ class Drift(NamedTuple):
     plan: Plan
     undone: list[Undone]
     unconfirmed: dict[Key, str]
-    """The revisions on which folder and server agree, although no apply of this user has recorded that."""
+    """The revisions on which folder and server agree, or which it has exported, without a record for this user."""
     obstacle: str = ""
     """Why nothing is known."""
-    ended: Mapping[str, str] = MappingProxyType({})
-    """See ``Outlook.ended``."""
+    ended: Sequence[str] = ()
+    """The ids of the rollouts and schedules by hand that the plan ends or overwrites."""
 
     @property
     def is_doubtful(self) -> bool:
@@ -65,26 +50,25 @@ class Drift(NamedTuple):
         findings = changes, sorted(_list_steps(self.plan)) if self.obstacle else []
         return hashlib.sha256(msgspec.json.encode((*findings, *sorted(self.ended)))).hexdigest()[:_CODE_CHARACTERS]
 
-    def list_warnings(self) -> Iterator[str]:
-        """Yield a line for each finding."""
-        yield from (each.explain() for each in self.undone)
-        yield from (f"the apply ends or overwrites {id}, which was made by hand" for id in self.ended)
-        if self.obstacle and self.is_doubtful:
-            yield f"cannot tell whether this plan undoes changes that were made on the server: {self.obstacle}"
+    @property
+    def objections(self) -> list[Objection]:
+        """Those of the server to the steps that undo a change."""
+        return [each.found.objection for each in self.undone if each.found.objection]
 
     def describe(self) -> FoundDrift:
         """Return its part of a plan."""
         items = [
-            DriftedItem(found.standing, found.folder_user, found.changes, *key, action)
+            DriftedItem(*astuple(found), namespace_id=key[0], group_name=key[1], name=key[2], action=action)
             for key, action, found in self.undone
         ]
         return FoundDrift(not self.obstacle, items, self.code if self.is_doubtful else None)
 
 
-async def find_drift(server: AnyServer, plan: Plan, *, is_author: bool) -> Drift:
+async def find_drift(server: AnyServer, plan: Plan, exports: Mapping[str, str], *, is_author: bool) -> Drift:
     """Ask the server about all versions that a plan has read.
 
     Args:
+        exports: the positions of the folder's last exports, by their namespaces.
         is_author: this user applies the plan. A pipeline plans as another user, so only then do users count.
     """
     if not server.is_own:
@@ -92,23 +76,24 @@ async def find_drift(server: AnyServer, plan: Plan, *, is_author: bool) -> Drift
     steps, agreed = _list_steps(plan), list_agreed(plan)
     revisions = agreed | {key: revision for key, (_, revision) in steps.items()}
     standings: list[VersionStanding] = []
-    for body in _encode_parts(revisions):
-        try:
-            found = decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, body), Standings)
-        except NotFound:
-            return Drift(plan, [], {}, "this server has an older version")
-        if not found.is_recorded:
-            return Drift(plan, [], {}, "the cluster records applies of folders only after `cluster finish-upgrade`")
-        standings += found.versions
+    for body in _encode_parts(revisions, exports):
+        standings += decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, body), Standings).versions
     undone, unconfirmed = [], {}
     for key, each in zip(revisions, standings, strict=True):
         if each.standing == "confirmed" or (each.standing == "other-user" and not is_author):
             continue
-        if key in agreed:
-            unconfirmed[key] = agreed[key]
-        elif each.standing != "unconfirmed" or revisions[key] or each.changes:  # otherwise it has never existed
+        if key in agreed or each.standing == "exported":
+            unconfirmed[key] = revisions[key]
+        elif each.objection:
             undone.append(Undone(key, steps[key][0], each))
     return Drift(plan, undone, unconfirmed)
+
+
+async def read_position(server: AnyServer) -> str:
+    """Return the latest changes of the server, for an export; an empty text if it keeps no records."""
+    if not server.is_own:
+        return ""
+    return decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, b"[]"), Standings).position
 
 
 def list_agreed(plan: Plan) -> dict[Key, str]:
@@ -124,7 +109,7 @@ def list_removed(plan: Plan) -> dict[Key, str]:
 
 async def confirm(server: AnyServer, revisions: dict[Key, str]) -> None:
     """Let the server record that the folder has these versions."""
-    for body in _encode_parts(revisions):
+    for body in _encode_parts(revisions, {}):
         await server.admin.send_json(f"{APPLY_PATH}/confirm", {}, body)
 
 
@@ -136,16 +121,13 @@ def _list_steps(plan: Plan) -> dict[Key, tuple[Action, str]]:
     return steps
 
 
-def _encode_parts(revisions: dict[Key, str]) -> Iterator[bytes]:
-    items = [_name(key) | {"revision": revision} for key, revision in revisions.items()]
+def _encode_parts(revisions: dict[Key, str], exports: Mapping[str, str]) -> Iterator[bytes]:
+    items = [
+        _name(key) | {"revision": revision, "exported": exports.get(key[0], "")} for key, revision in revisions.items()
+    ]
     for first in range(0, len(items), CHANGES_COUNT_MAX):
         yield msgspec.json.encode(items[first : first + CHANGES_COUNT_MAX])
 
 
 def _name(key: Key) -> dict[str, str]:
     return dict(zip(("namespaceId", "groupName", "name"), key, strict=True))
-
-
-def _describe_change(change: ServerChange) -> str:
-    reason = " ".join(change.message.split()) or "no reason given"
-    return f"by {change.user or 'an unknown user'} at {format_time(change.time)}: {reason}"

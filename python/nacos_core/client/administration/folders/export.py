@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 from typing import TypeAlias
 
-from nacos_core.client.administration.folders import checkout, line_ends, plan
+from nacos_core.client.administration.folders import checkout, drift, exports, line_ends, plan
 from nacos_core.client.administration.folders.plan import Current
 from nacos_core.client.administration.folders.values import find_secret_texts, name_some, to_seed
 from nacos_core.client.administration.git_ignore import Ignored
@@ -57,6 +57,7 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
     checkout.check_root(root)
     folder = _read_target(root)
     server = await open_server(remote.admin)
+    position = await drift.read_position(server)  # first, so that no change is taken for exported too early
     read = _Read(await _read_configs(server, await _list_namespaces(server) if only is None else [namespace_of(only)]))
     if await server.has_values():
         await _read_values(remote, read)
@@ -78,7 +79,17 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
         is_complete &= len(written) == len(current)
     for base in common:
         is_complete &= _write_common(server, folder, base, read.configs, prunes=prunes)
+    if position and is_complete:
+        equal = (each for each in read.values if prunes or not _has_leftovers(folder, each, read))
+        exports.note(root, dict.fromkeys(equal, position))
     return ExportedFolder(list(read.configs), count, is_complete)
+
+
+def _has_leftovers(folder: SeedFolder, namespace: str, read: _Read) -> bool:
+    """Return whether a folder keeps items that the server lacks. An apply would undo their removal."""
+    files = {key for key in folder.paths if key[0] == namespace}
+    values = {name for owner, name in folder.seeds.values if owner == namespace}
+    return not (files.issubset(read.configs.get(namespace, ())) and values.issubset(read.values[namespace]))
 
 
 async def _read_configs(server: AnyServer, namespaces: list[str]) -> dict[str, dict[Key, Current]]:

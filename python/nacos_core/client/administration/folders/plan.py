@@ -120,6 +120,10 @@ class Plan:
     counts: dict[str, int] = field(default_factory=dict)
     """Number of configurations in the namespaces that are pruned."""
     new_namespaces: list[str] = field(default_factory=list)
+    known_namespaces: dict[str, str] = field(default_factory=dict)
+    """The names of the created ones, by their ids."""
+    marked_plain: set[Key] = field(default_factory=set)
+    """Configurations whose items say that they are no templates."""
     unmanaged: list[Key] = field(default_factory=list)
     """Configurations that only the server has, and that stay."""
     blank: dict[Key, bool] = field(default_factory=dict)
@@ -186,6 +190,8 @@ def describe_publication(step: Step, plan: Plan) -> dict[str, object]:
     key, old, new, _ = step
     assert new is not None, "a removal is another kind of item"
     attributes = {each.name: getattr(new, field) for field, each in ATTRIBUTES.items()}
+    if key in plan.marked_plain:
+        attributes["values"] = "false"
     if not plan.has_values:  # the server refuses unknown names
         del attributes["values"]
     version = {"content": new.content, "type": new.type, "encryptedDataKey": new.encrypted_data_key}
@@ -231,12 +237,12 @@ async def make_plan(
 ) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own and await _has_applies(server), namespaces)
-    created = {each.id for each in await server.namespaces(is_brief=True)} | {DEFAULT_NAMESPACE}
+    plan.known_namespaces = {DEFAULT_NAMESPACE: ""} | {it.id: it.name for it in await server.namespaces(is_brief=True)}
     planner = _Planner(server, folder, plan, group=group, prunes=prunes, line_ends=line_ends)
     for number, namespace in enumerate(namespaces):
         if progress:
             progress(number, len(namespaces))
-        await planner.add_namespace(namespace, is_created=namespace in created)
+        await planner.add_namespace(namespace, is_created=namespace in plan.known_namespaces)
     if not HAS_CORE:
         await _check_names(server, folder, [each.key for each in plan.steps if each.old is None])
     await _add_values(server, folder, plan, namespaces, group, prunes=prunes)
@@ -304,6 +310,8 @@ class _Planner:
 
     def _add_config(self, key: Key, old: Current | None) -> None:
         new = complete(self.server, self.folder, key, old and old.config, self.line_ends)
+        if not new.values and "values" in self.folder.items.get(key, ()):
+            self.plan.marked_plain.add(key)
         if new.content != self.folder.seeds.configs[key].content:
             self.plan.other_line_ends_count += 1
         if old is not None and new == old.config:
@@ -459,9 +467,8 @@ def _build_subject(plan: Plan, key: Key, new: Config) -> schema.Subject:
     """Return the content to validate. For a template that is the finished content, with masks for its secrets."""
     content, mask = (plan.values.finished[key], hiding.MASK) if new.values else (new.content, "")
     type = new.type if new.type in schema.TYPES else ""
-    return schema.Subject(
-        *key, type=type, schema=new.schema.strip(), content=content.encode(), sets_schema=True, mask=mask
-    )
+    text = new.schema if new.schema.lstrip().startswith("{") or schema.is_schema(new.schema) else ""  # or a remark
+    return schema.Subject(*key, type=type, schema=text, content=content.encode(), sets_schema=True, mask=mask)
 
 
 def _explain_unchecked_schema(subject: schema.Subject, old: Config | None, new: Config) -> str:
@@ -487,7 +494,12 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
     }
     warnings = {}
     for key, config in sorted(versions.items()):
-        if "values" not in folder.items.get(key, {}) and (reference := find_reference(config.content)):
+        is_objected = plan.has_values and key not in plan.unchanged and not config.values
+        if (
+            not is_objected
+            and "values" not in folder.items.get(key, {})
+            and (reference := find_reference(config.content))
+        ):
             effect = "new namespaces and tests would get" if config.values else "clients get"
             remedy = "give its item in the metadata `values: true`, or `values: false` if that is meant"
             warnings[folder.paths[key]] = f"is not marked as a template, so {effect} {reference} as it is: {remedy}"

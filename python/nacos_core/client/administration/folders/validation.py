@@ -20,18 +20,11 @@ async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, Valid
     return [each for each in found if each[1] is not ValidationResult.FITS]
 
 
-async def check_syntax(type: str, content: str) -> tuple[str, str]:
-    """Return the verdict on the syntax of one content, and its reason. Without a schema, that needs no process."""
-    if type not in TYPES:
-        return ValidationResult.FITS, ""
-    if len(content) > TYPES[type]:
-        return ValidationResult.UNKNOWN, "it is too long"
-    return await anyio.to_thread.run_sync(find_verdict, type, "", content.encode(), abandon_on_cancel=True)
-
-
 async def find_syntax_error(type: str, content: str) -> str:
-    """Return why a content does not parse; an empty text if it does, or if that is unknown."""
-    verdict, why = await check_syntax(type, content)
+    """Return why a content does not parse; empty if it does, or if that is unknown. This needs no process."""
+    if type not in TYPES or len(content) > TYPES[type]:
+        return ""
+    verdict, why = await anyio.to_thread.run_sync(find_verdict, type, "", content.encode(), abandon_on_cancel=True)
     return why if verdict == ValidationResult.TYPE else ""
 
 

@@ -7,7 +7,6 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
-from nacos_core.client.administration.effects import describe_hidden
 from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import run_all
@@ -131,8 +130,6 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
         plan.errors.append(f"{step.name} is a secret, but {folder.value_paths[key[0]]} gives it a text: {remedy}")
     elif old is None or to_seed(old) != new:
         plan.steps.append(step)
-        if new.text and hiding.hide_value(key[1], new.text) != new.text:
-            plan.warnings.append(f"{step.name} looks like a secret: write {{secret: true}} to keep its text out of Git")
     else:
         plan.unchanged[key] = old.revision
 
@@ -165,11 +162,8 @@ async def fill_in(
 async def _add_present_users(admin: AdminApi, plan: ValuePlan, changed: Mapping[Key, Config | None]) -> None:
     """Add the templates that refer to a changed value now, and that the apply does not replace."""
     used = [each.key for each in plan.steps if each.old is not None and each.old.users_count]
-    staying = []
     for key, found in zip(used, await run_all(lambda key: values.read_value(admin, *key), used), strict=True):
         plan.users[key] = [each for each in found.users if _stays(each, changed)]
-        staying += plan.users[key]
-    plan.warnings += dict.fromkeys(describe_hidden(staying))
 
 
 def _list_templates(

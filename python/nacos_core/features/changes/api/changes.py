@@ -16,7 +16,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.errors import Denied
 from nacos_core.features.change_store.reach import Reach
-from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
+from nacos_core.features.changes.api.clients import count_clients
 from nacos_core.features.changes.api.keys import name_keys
 from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index
@@ -41,6 +41,7 @@ from nacos_core.server.authorization import ANY, REFUSED, author_of, may_enter, 
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer, positive
+from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, flag, optional_text, text
 from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import RequestError
@@ -191,7 +192,8 @@ async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
         details.evidence = call.context.state[Rollouts].summarize(rollout, now_ms)
     undoing = Undoing(call, builder.change, None, "")
     try:
-        details.warnings = [*await warn_of_undo(call, await undoing.build()), *undoing.warnings]
+        details.objections = await undoing.find_objections(await undoing.build())
+        details.warnings = undoing.warnings
     except Obstacle as error:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
     await count_clients(call, index, [(row, builder)])
@@ -255,7 +257,10 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     message = read_message(asked.message or read_terms(request).get("changeMessage"))
     undoing = Undoing(call, change, author_of(context, request, asked.author), message)
     if asked.is_dry_run:
-        return NewChange(None, None, (await context.writes.foresee(await undoing.try_out(), request)).meetings)
+        command = await undoing.try_out()
+        forecast = await context.writes.foresee(command, request)
+        require_confirmed([*await undoing.find_objections(command), *forecast.objections], read_confirmed(request))
+        return NewChange(None, None, forecast.meetings)
     name = await undoing.make(plan)
     made = (await read_index(call)).find(name)
     return NewChange(name, name) if made is None else NewChange(made.id, made.record.released_id)

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator, Sequence
 
-from nacos_core.common.names import DEFAULT_NAMESPACE, Key
+from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
 from nacos_core.features.changes.api.rows import RowBuilder
 from nacos_core.features.changes.index import Index
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.receivers import count_receivers
-from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.replication.commands import Command
 from nacos_core.results.changes import ChangeClients, ChangeRow
 from nacos_core.server.authorization import may
@@ -43,15 +43,17 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
         await context.background.run_steps(count(row, builder))
 
 
-async def warn_of_undo(call: Call, command: Command) -> list[str]:
-    """Return a warning if an undo removes a configuration that has listeners, or restores one without its namespace."""
-    context, warnings = call.context, list[str]()
-    changes = command.changes if isinstance(command, ApplyChanges) else []
-    if removed := [each.command.key for each in changes if each.operation == "D"]:
-        found, _ = await count_receivers("", context.cluster_query, context.background.for_each)
-        heard = (key for key in removed if key in found and found[key].count)
-        warnings += (f"the undo removes {'/'.join(key)}, which has listeners: {found[key].count}" for key in heard)
-    for name in sorted({each.command.namespace for each in changes if each.operation == "I"} - {DEFAULT_NAMESPACE}):
-        if context.state[Namespaces].get(name) is None:
-            warnings.append(f"the undo restores into {name}, but no such namespace exists: `nacos-core namespace add`")
-    return warnings
+async def object_to_undo(call: Call, command: Command) -> list[Objection]:
+    """Object to an undo that removes a configuration with listeners. Its author may expect an older content."""
+    context, changes = call.context, command.changes if isinstance(command, ApplyChanges) else []
+    if not (removed := [each.command.key for each in changes if each.operation == "D"]):
+        return []
+    found, _ = await count_receivers("", context.cluster_query, context.background.for_each)
+    counts = {"/".join(key): str(found[key].count) for key in removed if key in found and found[key].count}
+    remedy = "publish another content instead"
+    return [
+        Objection(
+            "has-listeners", f"the undo removes {item}, which has listeners: {count}", remedy, item, {"count": count}
+        )
+        for item, count in counts.items()
+    ]

@@ -4,9 +4,9 @@ from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import read_index
 from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.model import Change
-from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.versions import DATA_KEY
 from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.objections import is_of_folder
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
@@ -37,14 +37,11 @@ async def list_planned_changes(call: Call) -> list[PlannedChange]:
 def _describe(call: Call, change: Change, row: ChangeRow, items: list[PlannedItem]) -> PlannedChange:
     state = call.context.state
     commands = state[Reviews].decode(change.request) if change.request else []
-    in_steps = [each.changes for each in commands if isinstance(each, StartChangeRollout)]
-    if change.rollout and (staged := state[Rollouts].staged.get(change.rollout.id)):
-        in_steps.append(staged.apply)
     return PlannedChange(
         row,
-        is_of_folder=any(isinstance(each, ApplyFolder) for each in (*commands, *in_steps)),
+        is_of_folder=any(is_of_folder(state, each) for each in (change.request, change.rollout) if each),
         is_own=call.context.authenticator is None or row.user == call.request.user,
-        has_steps=bool(in_steps or change.rollout),
+        has_steps=bool(change.rollout) or any(isinstance(each, StartChangeRollout) for each in commands),
         has_hidden_items=sum(1 for _ in change.find_items()) > row.items_count,
         items=items,
     )

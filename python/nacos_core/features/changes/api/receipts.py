@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges
@@ -13,14 +12,9 @@ from nacos_core.server.authorization import may_view
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import PlainWrites, Write
+    from nacos_core.server.writes import Write
 
 _UNNAMED: Final = {"": "done"}
-
-
-def passes_batch(batch: "PlainWrites") -> bool:
-    """See ``Step.passes_batch``."""
-    return not batch.publications.has_header(RECEIPT_HEADER)
 
 
 def name_change(context: "Context", write: "Write") -> bool:

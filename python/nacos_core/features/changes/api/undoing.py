@@ -2,10 +2,12 @@
 
 from functools import partial
 
+from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.api.clients import object_to_undo
 from nacos_core.features.changes.api.keys import keep_later_keys
 from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.index import Index
@@ -20,6 +22,7 @@ from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, config_reader
 from nacos_core.server.call import Call
+from nacos_core.server.objections import Doubted
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT
 from nacos_core.server.review_terms import wants_review
@@ -41,6 +44,7 @@ class Undoing:
         self._explain = partial(hide_usage, config_reader(call.context, call.request), ANY)
         self.warnings: list[str] = []
         """About the last command that it has built."""
+        self._objections: list[Objection] = []
 
     async def build(self) -> Command:
         """Return the command. Raise ``Obstacle`` if anything but a protection would refuse it now."""
@@ -87,7 +91,15 @@ class Undoing:
                 raise read_refusal(refusal.kind, refusal.text)
         elif isinstance(command, ConfigEdit):
             check_fillings([command], context.state)
-        await context.writes.check([command], self._call.request)
+        try:
+            await context.writes.check([command], self._call.request)
+        except Doubted as doubted:  # no obstacle, because the write can confirm them
+            self._objections = doubted.objections
+
+    async def find_objections(self, command: Command) -> list[Objection]:
+        """Return the objections to the last command that it has built."""
+        known = [*self._objections, *await object_to_undo(self._call, command)]
+        return await self._context.writes.find_objections(command, self._call.request, known=known)
 
     async def try_out(self) -> Command:
         """Return the command, or raise the error with which a request is answered."""
@@ -121,7 +133,8 @@ class Undoing:
         edits = command.edits() if isinstance(command, ApplyChanges) and plan is None else []
         auditor = context.auditor if request.user is not None else None
         notes = [auditor.watch(request, each) for each in edits] if auditor is not None else []
-        (result,) = await context.writes.apply_all([command], request, 1, plan=plan, label=label)
+        objections = await object_to_undo(self._call, command)
+        (result,) = await context.writes.apply_all([command], request, 1, plan=plan, label=label, objections=objections)
         if isinstance(result, NacosCoreError):
             raise self._explain(result)
         await context.background.for_each(filter(None, notes), lambda note: note(None))

@@ -1,5 +1,6 @@
 """Endpoints that apply a set of changes all or nothing: at once, or in steps (docs/reference/git.md)."""
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -7,6 +8,7 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
@@ -21,7 +23,6 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
-from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.meetings import Forecast
 from nacos_core.results.rollouts import StartedChange
@@ -32,6 +33,7 @@ from nacos_core.server.parameters import Body, Parameters, composed, flag, optio
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import wants_review
+from nacos_core.server.writes import Label
 
 if TYPE_CHECKING:
     from nacos_core.features.values.changes import ValueChange
@@ -121,7 +123,7 @@ class ForeseenApply(Apply):
     POST("/nacos/v3/admin/change/forecast", "/nacos/v3/console/change/forecast"), access="permission", response=Forecast
 )
 async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
-    """Return the effects of an apply on the open changes, and write nothing. It needs only the right `r`.
+    """Return the objections to an apply and its effects on the open changes, and write nothing. It needs the right `r`.
 
     The revisions are ignored. With the parameters of a review or a time, the answer is that for such an apply.
     """
@@ -131,13 +133,15 @@ async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
     command.check_limits()
     await context.background.for_each(command.edits(), lambda each: check(context, request, "r", "config", each.key))
     command = rebase_apply(context.state, command)
-    forecast = await context.writes.foresee(command, request, RolloutPlan() if asked.has_steps else None)
+    plan = RolloutPlan() if asked.has_steps else None
+    forecast = await context.writes.foresee(command, request, plan)
     if asked.is_checked and forecast.refusal:
         raise CommandRefused(forecast.refusal)
     may_write = not command.values and all(may(context, request, "w", "config", each.key) for each in command.edits())
     if asked.is_checked and may_write and not forecast.is_unchanged:
         await context.writes.check([await prepare_apply(call, command)], request)
-    return forecast
+    objections = await context.writes.find_objections(command, request, plan, forecast.objections)
+    return msgspec.structs.replace(forecast, objections=objections)
 
 
 class ApplyInSteps(Apply):
@@ -154,7 +158,7 @@ async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
     wanted = await _read_set(call, asked, PlannedChangeSet)
     warnings: list[str] = []
-    number = await _write(
+    number = await write_apply(
         call, await prepare_apply(call, await _build_apply(call, asked, wanted)), wanted.plan, warnings
     )
     return StartedChange(call.context.state[ChangeStore].find_id(f"rollout-{number}"), number, warnings)
@@ -257,16 +261,22 @@ async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:
 
 async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
     """Make an apply of ``prepare_apply``, or store it for review."""
-    name = f"apply-{await _write(call, command, None)}"
+    name = f"apply-{await write_apply(call, command, None)}"
     record = call.context.state[ChangeStore].find(name)
     record = record or Record((name,), "apply", call.context.wall_clock(), command.source_user, command.message)
-    summary = describe_apply(record, record.configs, record.values).summary
-    summary.warnings = warn_of_namespaces(call.context.state, command)
-    return summary
+    return describe_apply(record, record.configs, record.values).summary
 
 
-async def _write(call: Call, command: ApplyChanges, plan: RolloutPlan | None, warnings: list[str] | None = None) -> int:
-    """Return the number of the apply, or of its rollout."""
+async def write_apply(
+    call: Call,
+    command: ApplyChanges,
+    plan: RolloutPlan | None,
+    warnings: list[str] | None = None,
+    *,
+    label: Label | None = None,
+    objections: Sequence[Objection] = (),
+) -> int:
+    """Make a checked apply, and return its number or that of its rollout. See ``Writes.apply_all``."""
     context, request = call.context, call.request
     if wants_review(request):
         if command.values:
@@ -275,7 +285,9 @@ async def _write(call: Call, command: ApplyChanges, plan: RolloutPlan | None, wa
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None and plan is None else None
     notes = [auditor.watch(request, each) for each in command.edits()] if auditor is not None else []
-    (result,) = await context.writes.apply_all([command], request, 1, plan=plan, warnings=warnings)
+    (result,) = await context.writes.apply_all(
+        [command], request, 1, plan=plan, label=label, warnings=warnings, objections=objections
+    )
     if isinstance(result, CasMismatch):
         await _refuse_conflicts(call, command)
         raise RequestError(409, CONFLICT, "nothing was applied: a configuration has changed since it was read")

@@ -7,6 +7,7 @@ from nacos_core import _core, limits
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive import ArchiveRefused
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
+from nacos_core.domain.config.objections import object_to_omissions
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import copies
@@ -23,12 +24,12 @@ from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.viewing import note_reveal
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.templates.tasks.places import TextUnfit
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
+from nacos_core.server.objections import Doubted, is_own_writer
 from nacos_core.server.parameters import Body, Input, Parameters, composed, flag
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import Reply, RestResult, rest_result
@@ -267,11 +268,14 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         name = f"{first.group}/{first.data_id}" if first.group else first.data_id
         rest = ". Nothing was imported; with policy SKIP or OVERWRITE all others are imported" if commands else ""
         raise NotCopied(responses.PARSING_FAILED, f"{name}: {first.message}{rest}")
+    objections = object_to_omissions(unpacked, refused)
     try:
-        copied = await write_copies(call, "import", asked, commands, policy)
-    except TextUnfit:
-        raise  # its code makes the console offer to force it
+        copied = await write_copies(call, "import", asked, commands, policy, objections)
     except ConfigRefused as error:
+        if isinstance(error, Doubted) or is_own_writer(
+            call.request
+        ):  # the code of Nacos would say that the archive is broken
+            raise
         raise NotCopied(responses.PARSING_FAILED, str(error)) from None
     copied.fail_data += refused + [Name(each.data_id, each.group, each.why) for each in unpacked.absent]
     copied.unrecognized_count = len(unpacked.unrecognized)

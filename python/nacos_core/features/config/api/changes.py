@@ -191,8 +191,6 @@ def _publish(call: Call, asked: PublishedConfig) -> Deferred:
             raise RequestError(400, VALIDATION, "Parameter 'revision' needs 'casMd5', and no gray release.")
         if revision_of(call.context.hub.configs.get(*asked.key)) != asked.revision:
             raise CasMismatch
-    if call.draft is not None:
-        call.draft.sent_attributes = asked.attributes | {"type": asked.type}
     return call.propose(
         command, explain=partial(hide_usage, config_reader(call.context, call.request), command.namespace)
     )

@@ -3,23 +3,32 @@
 As in Nacos, a copy that cannot be made has status 200, and the code says why.
 """
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.objections import Objection
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import check_key
 from nacos_core.domain.namespaces import NamespaceAbsent
 from nacos_core.errors import CommandRefused, ConfigRefused, OverQuota, read_refusal
 from nacos_core.features.config import copies
-from nacos_core.features.config.api.bulk_writes import apply_bulk
+from nacos_core.features.config.api.applies import write_apply
+from nacos_core.features.config.api.bulk_writes import apply_bulk, label_bulk
+from nacos_core.features.config.change_sets import CHANGES_BYTES_MAX, ApplyChanges, ConfigChange, revision_of
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.results.changes import BulkKind
-from nacos_core.results.config import BulkResult
+from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
-from nacos_core.server.authorization import author_of, check, check_namespace, config_reader
+from nacos_core.server.authorization import author_of, check, check_namespace, config_reader, may_view
 from nacos_core.server.call import Call
+from nacos_core.server.objections import is_own_writer
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
 from nacos_core.server.review_terms import wants_review
@@ -27,8 +36,13 @@ from nacos_core.server.review_terms import wants_review
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from nacos_core.features.config.commands import PublishConfig
     from nacos_core.replication.proposals import Result
+
+_NOT_ATOMIC: Final = Objection(
+    "not-atomic",
+    "these copies are too large to be written all or nothing, so a failure could stop them halfway",
+    f"copy at most {CHANGES_COUNT_MAX} configurations and {CHANGES_BYTES_MAX >> 20} MiB at once",
+)
 
 
 class NotCopied(Exception):
@@ -102,9 +116,17 @@ def check_write(call: Call, command: "PublishConfig") -> None:
 
 
 async def write_copies(
-    call: Call, kind: BulkKind, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy
+    call: Call,
+    kind: BulkKind,
+    asked: CopyTarget,
+    commands: "list[PublishConfig]",
+    policy: Policy,
+    objections: Sequence[Objection] = (),
 ) -> BulkResult:
-    """Publish the copies. Only a concurrent write can make some of them fail.
+    """Publish the copies: for our own writers all or nothing, and for the tools of Nacos one by one, as it does.
+
+    Args:
+        objections: those that the source has caused. They concern only our own writers.
 
     Raises:
         ConfigRefused, CommandRefused: a content is invalid, or one of the copies would be refused. Nothing was written.
@@ -112,13 +134,64 @@ async def write_copies(
     """
     context, request = call.context, call.request
     explain = partial(hide_usage, config_reader(context, request), asked.namespace)
+    plan = partial(copies.planned, commands, policy, context.hub.configs.md5)
     try:
+        if not is_own_writer(request):
+            await _check_together(call, plan())
+            return await copies.write(commands, policy, _Runner(call, kind, asked.author, ()), explain)
+        await context.writes.confirm()
+        whole, result = await _join(call, commands, policy, asked.author)
         if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
-            await context.writes.apply_all(copies.planned(commands, policy, context.hub.configs.md5), request, 1)
-        await _check_together(call, copies.planned(commands, policy, context.hub.configs.md5))
-        return await copies.write(commands, policy, _Runner(call, kind, asked.author), explain)
+            await context.writes.apply_all(plan(), request, 1, objections=objections)
+        await _check_together(call, plan())
+        if not _fits_one_entry(call, whole):
+            objections = [*objections, _NOT_ATOMIC]
+        elif await _has_effect(call, whole):  # otherwise an apply would be listed as a change
+            await context.background.run_steps(whole.fill_all(context.state))
+            await write_apply(call, whole, None, label=label_bulk(call, kind, asked.author), objections=objections)
+            return result
+        return await copies.write(commands, policy, _Runner(call, kind, asked.author, objections), explain)
     except (ConfigRefused, OverQuota) as error:
         raise explain(error) from None
+
+
+async def _join(
+    call: Call, commands: "list[PublishConfig]", policy: Policy, author: str | None
+) -> tuple[ApplyChanges, BulkResult]:
+    """Return the copies as one command, and its result. Raise ``ConfigRefused`` if the policy would stop at one."""
+    whole, result = ApplyChanges([], source_user=author), BulkResult(0, 0)
+
+    def add(command: "PublishConfig") -> None:
+        old = call.context.hub.configs.get(*command.key)
+        if old is None or policy is Policy.OVERWRITE:
+            whole.changes.append(ConfigChange(replace(command, create_only=False), revision_of(old)))
+            result.succ_count += 1
+        else:
+            result.skip(Name(command.data_id, command.group))
+
+    await call.context.background.for_each(commands, add)
+    if policy is Policy.ABORT and result.skip_data:
+        first, more = result.skip_data[0], f" and {result.skip_count - 1} more" if result.skip_count > 1 else ""
+        why = f"{first.group}/{first.data_id}{more} {'exist' if more else 'exists'} already"
+        raise ConfigRefused(f"nothing was written, because {why}: choose the policy skip or overwrite")
+    return whole, result
+
+
+async def _has_effect(call: Call, whole: ApplyChanges) -> bool:
+    """Return True also if the user may only write, because "unchanged" would confirm a guess of the contents."""
+    if not all(each.base and may_view(call.context, call.request, each.command.key) for each in whole.changes):
+        return True
+    return bool(whole.changes) and not (await call.context.writes.foresee(whole, call.request)).is_unchanged
+
+
+def _fits_one_entry(call: Call, whole: ApplyChanges) -> bool:
+    """Return whether the new contents, and those that an undo needs, are within the limits of an apply."""
+    if len(whole.changes) > CHANGES_COUNT_MAX:
+        return False
+    new = [each for each in whole.edits() if isinstance(each, PublishConfig)]
+    old = filter(None, (call.context.hub.configs.get(*each.key) for each in new))
+    sizes = (sum(len(each.content) + len(each.schema or "") for each in side) for side in (new, old))
+    return max(sizes) <= CHANGES_BYTES_MAX
 
 
 async def _check_together(call: Call, commands: "Iterable[PublishConfig]") -> None:
@@ -143,8 +216,8 @@ async def _check_together(call: Call, commands: "Iterable[PublishConfig]") -> No
 class _Runner:
     """Implements ``copies.Runner`` for a request."""
 
-    def __init__(self, call: Call, kind: BulkKind, author: str | None) -> None:
-        self._apply = partial(apply_bulk, call, kind, author)
+    def __init__(self, call: Call, kind: BulkKind, author: str | None, objections: Sequence[Objection]) -> None:
+        self._apply = partial(apply_bulk, call, kind, author, objections=objections)
         self.for_each = call.context.background.for_each
 
     async def apply_all(

@@ -4,17 +4,16 @@ from typing import Final
 
 import msgspec
 
-from nacos_core import limits
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
 from nacos_core.domain.config.rules import check_key
 from nacos_core.domain.values.rules import check_name
 from nacos_core.features.config.api.parameters import AUTHOR
-from nacos_core.features.config.folders import ConfirmFolder, FolderMarks, Mark, records_folders
+from nacos_core.features.config.drift import Position, judge
+from nacos_core.features.config.folders import ConfirmFolder
 from nacos_core.features.config.templates.api.value_changes import check_right
-from nacos_core.features.values.state import Values, reference_of
-from nacos_core.results.applies import ServerChange, Standings, VersionStanding
+from nacos_core.results.applies import Standings
 from nacos_core.server.authorization import Action, check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
@@ -22,7 +21,6 @@ from nacos_core.server.parameters import Body, Parameters, composed
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
 
-_NAMED_CHANGES_COUNT: Final = 3
 _REVISION_CHARACTERS_MAX: Final = 32
 
 
@@ -35,6 +33,8 @@ class ReadVersion(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     name: str
     revision: str
     """Empty if it did not exist."""
+    exported: str = ""
+    """The `position` at which its namespace was last exported into the folder."""
 
     @property
     def key(self) -> Key:
@@ -51,11 +51,14 @@ class ReadVersions(Parameters):
 async def find_drift(call: Call, asked: ReadVersions) -> Standings:
     """Return for each version whether it was changed since the last apply of a folder. This only reads."""
     context, versions = call.context, await _read(call, asked, "r")
-    found = Standings(records_folders(context.state, context.cluster.founding_version), [])
-    if found.is_recorded:
-        await context.background.for_each(
-            versions, lambda each: found.versions.append(_judge(call, each, asked.author))
-        )
+    cluster_id = context.cluster.cluster_id
+    found = Standings([], Position.of(context.state).encode(cluster_id))
+
+    def add(version: ReadVersion) -> None:
+        exported = Position.decode(version.exported, cluster_id)
+        found.versions.append(judge(context.state, version.key, version.revision, asked.author, exported))
+
+    await context.background.for_each(versions, add)
     return found
 
 
@@ -98,26 +101,3 @@ async def _read(call: Call, asked: ReadVersions, *actions: Action) -> list[ReadV
 
     await background.for_each(versions, check_version)
     return versions
-
-
-def _judge(call: Call, version: ReadVersion, user: str | None) -> VersionStanding:
-    mark = call.context.state[FolderMarks].marks.get(version.key)
-    if mark is None:
-        return VersionStanding("unconfirmed", None, _list_changes(call, version.key, None)[:1])
-    if mark.revision != version.revision:
-        return VersionStanding("changed", mark.user, _list_changes(call, version.key, mark)[:_NAMED_CHANGES_COUNT])
-    if mark.is_of_other(user):
-        return VersionStanding("other-user", mark.user, _list_changes(call, version.key, None)[:1])
-    return VersionStanding("confirmed", mark.user, [])
-
-
-def _list_changes(call: Call, key: Key, mark: Mark | None) -> list[ServerChange]:
-    """Return the changes after a mark, or all, the newest first. Gray releases do not count."""
-    after_id = 0 if mark is None else mark.last_id
-    if key[1] == VALUE_GROUP:
-        value = call.context.state[Values].remembered(reference_of(key[0], key[2]))
-        versions = () if value is None else value.versions
-        return [ServerChange(each.changed_ms, each.user, each.message) for each in versions if each.revision > after_id]
-    events = call.context.hub.configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
-    formal = (each for each in events if each.gray is None and each.id > after_id)
-    return [ServerChange(each.stamped_ms, each.source_user, each.message) for each in formal]

@@ -82,8 +82,6 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     )
     command = admit_publication(context, request, publication, terms)
     call.draft = context.writes.receipts.begin(request)
-    if call.draft is not None:
-        call.draft.sent_attributes = named
     call.propose(command, explain=partial(_hide_usage, call, command.namespace))
 
 

@@ -3,10 +3,12 @@
 from typing import TYPE_CHECKING
 
 from nacos_core import _core
-from nacos_core.common.strictness import Strictness
+from nacos_core.common.objections import Objection
 from nacos_core.errors import ConfigRefused, Denied, NacosCoreError, OverQuota, QuotaLevel
 from nacos_core.features.config.error_redaction import NO_DETAILS, hide_usage
+from nacos_core.formats.validation.schema import is_schema
 from nacos_core.server.authorization import ANY, REFUSED, Action, check, config_reader, may
+from nacos_core.server.objections import Doubted
 from nacos_core.server.streaming import each_found
 
 if TYPE_CHECKING:
@@ -60,11 +62,15 @@ def propose_stored(
     may_read = may(context, request, "r", "config", key)
     current = context.hub.configs.get(*key)
     # A writer can put a guess into the schema.
-    if current is not None and current.schema and context.settings.config_validation is Strictness.ERROR:
+    if current is not None and is_schema(current.schema):
         check(context, request, "r", "config", key)
 
     def hide(error: NacosCoreError) -> Exception:
         is_too_large = isinstance(error, OverQuota) and error.level is QuotaLevel.SIZE
+        if not may_read and isinstance(error, Doubted):  # their texts describe the content
+            return Doubted(
+                [Objection(it.code, "this version looks like a mistake", NO_DETAILS) for it in error.objections]
+            )
         if not may_read and (is_too_large or isinstance(error, ConfigRefused)):
             return ConfigRefused(f"this version of {key[1]}/{key[2]} cannot be published: {NO_DETAILS}")
         return explain(hide_usage(config_reader(context, request), command.namespace, error))

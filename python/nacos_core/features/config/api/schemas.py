@@ -23,4 +23,4 @@ def get_schema(call: Call, asked: OneConfig) -> AttachedSchema:
         raise RequestError(404, NOT_FOUND, ABSENT)
     strictness = call.context.settings.config_validation
     schema = config.schema if config.schema and not config.schema.isspace() else None
-    return AttachedSchema(schema, strictness.value, schema and explain_unenforced(strictness, config.type))
+    return AttachedSchema(schema, strictness.value, schema and explain_unenforced(schema, config.type))

@@ -4,12 +4,11 @@ from collections.abc import Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
+from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
-from nacos_core.server.background import BUSY
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
@@ -48,16 +47,13 @@ class MaskGuard:
             return True
         if not (suspects := self._find_suspects(command)):
             return True
-        if not self._context.background.start(partial(self._decide, write, suspects)):
-            raise Overloaded(BUSY)
-        return False
+        return self._context.writes.hold(write, partial(self._refuse_losses, suspects))
 
     async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
         """Raise ``ConfigRefused`` if any part of a bulk write would replace a secret."""
         suspects: list[_Suspect] = []
         await self._context.background.for_each(writes, lambda each: suspects.extend(self._find_suspects(each.command)))
-        if refusal := await self._find_refusal(suspects):
-            raise refusal
+        await self._refuse_losses(suspects)
 
     def _find_suspects(self, command: "Command") -> list[_Suspect]:
         state, suspects = self._context.state, []
@@ -68,25 +64,17 @@ class MaskGuard:
                 suspects += [_Suspect(edit, new.content, new.type, old) for old in replaced]
         return suspects
 
-    async def _decide(self, write: "Write", suspects: list[_Suspect]) -> None:
-        refusal: NacosCoreError | None = NotReady("the node is stopping")
-        try:
-            refusal = await self._find_refusal(suspects)
-        finally:
-            write.resume(refusal)
-
-    async def _find_refusal(self, suspects: list[_Suspect]) -> ConfigRefused | None:
+    async def _refuse_losses(self, suspects: list[_Suspect]) -> None:
         for each in suspects:
             size = len(each.content) + len(each.old.content)
             known = self._context.state[Values].secret_texts(each.edit.namespace)
             if await self._context.background.compute(size, _loses_secret, each, known):
                 # No line and no key: the writer may lack the right to read the stored content.
-                return ConfigRefused(
+                raise ConfigRefused(
                     f"the new content of {each.edit.group}/{each.edit.data_id} has ****** in the place of a stored "
                     "secret, probably because it was copied while secrets were hidden: put the real value or a "
                     "reference to it there"
                 )
-        return None
 
 
 def lacks_masks(batch: "PlainWrites") -> bool:

@@ -1,87 +1,84 @@
-"""The step of the stage ``steps`` that starts no rollout of a content which does not parse.
+"""Objects to contents that do not parse, whatever ``--config-validation`` says.
 
-A running application often ignores such a version and stays healthy, so every step would pass. Its next start fails.
+A running application often ignores such a version and stays healthy. Its next start fails.
 """
 
-from collections.abc import Sequence
-from functools import partial
-from typing import TYPE_CHECKING
+from collections.abc import AsyncIterator
+from typing import TYPE_CHECKING, NamedTuple
 
 import trio
+from msgspec.structs import replace
 
-from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.edits import ConfigEdit, find_config_edits
-from nacos_core.features.config.gray_commands import WithGray
-from nacos_core.features.config.refills import Refill
-from nacos_core.features.config.tasks.validation import SchemaProcess
-from nacos_core.features.config.templates.tasks.places import asks_for_force
-from nacos_core.formats.content_types import format_of
-from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, build_refusal
-from nacos_core.server.background import BUSY
+from nacos_core.common.objections import Objection
+from nacos_core.domain.config.objections import object_to_syntax
+from nacos_core.errors import CommandRefused
+from nacos_core.features.config.edits import ConfigEdit, NewVersion
+from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator
+from nacos_core.formats import yaml_values  # noqa: F401 - the check would import both later, perhaps after an upgrade
+from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
+from nacos_core.formats.validation import yaml_rules  # noqa: F401
+from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
+from nacos_core.formats.validation.schema_process import find_verdict
+from nacos_core.server.authorization import may_view
 
 if TYPE_CHECKING:
     from nacos_core.features.values.filling import Filler
-    from nacos_core.server.feature import Host
-    from nacos_core.server.writes import Request, Write
+    from nacos_core.server.context import Context, Request
 
 
-class SyntaxGuard:
-    """Checks the contents of rollouts, whatever ``--config-validation`` says. Its process runs only meanwhile."""
+class _Planned(NamedTuple):
+    """A content to check."""
 
-    def __init__(self, host: "Host") -> None:
-        self._context = host.context
-        self._process = SchemaProcess(host.open_process)
-        self._turn = trio.Lock()
+    subject: Subject
+    precedent: bytes | None
+    """The present content, if the new one may be as invalid as that: only the name suggests their syntax."""
 
-    def check(self, write: "Write") -> bool:
-        """Hold the start of a rollout until its content is checked."""
-        if not isinstance(write.command, WithGray):
-            return True
-        if not self._context.background.start(partial(self._decide, write)):
-            raise Overloaded(BUSY)
-        return False
 
-    async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
-        """Raise ``ConfigRefused`` if an apply in steps has a content that does not parse."""
-        if writes and writes[0].plan is not None:
-            await self._inspect(writes[0])
+class SyntaxCheck:
+    """The checks for the contents of one request."""
 
-    async def _decide(self, write: "Write") -> None:
-        refusal: NacosCoreError | None = NotReady("the node is stopping")
+    def __init__(self, context: Context, request: Request) -> None:
+        self._context, self._request = context, request
+        self._planned: list[_Planned] = []
+
+    def add(self, edit: ConfigEdit, new: NewVersion, filler: Filler) -> None:
+        """Note the content that clients would get, if it is new and has a syntax."""
+        configs = self._context.hub.configs
+        old, format = configs.served(*edit.key), format_of(edit.data_id, new.type)
+        if format not in TYPES or (new.type == DEFAULT_TYPE and (old is None or old.type != DEFAULT_TYPE)):
+            return  # against its name, the author has chosen the type text
         try:
-            await self._inspect(write)
-            refusal = None
-        except NacosCoreError as error:
-            refusal = error.with_traceback(None)
-        finally:
-            write.resume(refusal)
+            content = filler.fill(edit.key, new.content, new.type).content if new.is_template else new.content
+        except CommandRefused:
+            return  # so it is when it is applied
+        # Otherwise the answer would confirm a guess of the content.
+        is_known = old is not None and not new.is_template and may_view(self._context, self._request, edit.key)
+        is_same = is_known and old is not None and (old.content, old.type) == (content, new.type)
+        if not (is_same or new.encrypted_data_key or len(content) > TYPES[format]):
+            subject = Subject(*edit.key, type=format, schema="", content=content, sets_schema=False)
+            self._planned.append(_Planned(subject, old.content if old and new.type == DEFAULT_TYPE else None))
 
-    async def _inspect(self, write: "Write") -> None:
-        if write.request is not None and asks_for_force(write.request):
-            return
-        state = self._context.state
-        filler = find_filler(write.command, state)
-        async with self._turn:
-            try:
-                for edit in find_config_edits(write.command, state):
-                    if (subject := self._plan(edit, filler)) is not None:
-                        await self._check(subject, write)
-            finally:
-                await self._process.close()
+    async def run(self, *, is_bulk: bool) -> list[Objection]:
+        """Return the objections. The sender of one content must get them before its timeout."""
+        draft = self._context.writes.receipts.find(self._request)
+        seconds = CHECKS_SECONDS if draft is None or is_bulk or len(self._planned) > 1 else draft.wait_seconds
+        return [each async for each in self._object(trio.current_time() + seconds)]
 
-    def _plan(self, edit: ConfigEdit, filler: "Filler") -> Subject | None:
-        new = None if isinstance(edit, Refill) else edit.new_version(self._context.hub.configs)
-        if new is None or new.encrypted_data_key or (type := format_of(edit.data_id, new.type)) not in TYPES:
-            return None
-        content = filler.fill(edit.key, new.content, new.type).content if new.is_template else new.content
-        return Subject(*edit.key, type=type, schema="", content=content, sets_schema=False)
+    async def _object(self, deadline: float) -> AsyncIterator[Objection]:
+        for subject, precedent in self._planned:
+            key = subject.namespace, subject.group, subject.data_id
+            verdict, why = await self._inspect(subject, deadline)
+            if verdict == ValidationResult.UNKNOWN:
+                text = f"{subject.data_id} could not be checked as {subject.type}, because {why}"
+                yield Objection("unchecked", text, "try again with a longer --timeout", "/".join(key), {"why": why})
+            elif verdict != ValidationResult.FITS:
+                before = precedent and await self._inspect(replace(subject, content=precedent), deadline)
+                if not before or before[0] != ValidationResult.TYPE:
+                    yield object_to_syntax(key, subject.type, why)
 
-    async def _check(self, subject: Subject, write: "Write") -> None:
-        is_long = len(subject.content) > TYPES[subject.type]
-        verdict, why = (ValidationResult.UNKNOWN, "it is too long") if is_long else await self._process.check(subject)
-        if verdict is ValidationResult.TYPE:
-            remedy = "Correct it, or roll it out all the same with --force (parameter force=true)"
-            raise ConfigRefused(f"{build_refusal(subject, verdict, why)}. {remedy}")
-        if verdict is ValidationResult.UNKNOWN:
-            write.warnings += (str(build_refusal(subject, verdict, why)),)
+    async def _inspect(self, subject: Subject, deadline: float) -> tuple[str, str]:
+        if subject.is_small:  # it takes milliseconds, and the start of a process may take seconds on a busy machine
+            content = subject.content
+            return await self._context.background.compute(len(content), find_verdict, subject.type, "", content)
+        found = await self._context.own(ContentValidator).inspect(subject, max(deadline - trio.current_time(), 0))
+        return found or (ValidationResult.UNKNOWN, "the check has not ended in time")

@@ -26,7 +26,7 @@ from nacos_core.features.config.subjects import plan_check
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
-from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal
+from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, is_schema
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 
 if TYPE_CHECKING:
@@ -88,8 +88,7 @@ class ContentValidator:
     """The step of the stage ``validation``.
 
     Args:
-        strictness: unless it is ERROR, a change of a value is still refused if it makes a content violate its schema.
-            Its author does not see that content.
+        strictness: concerns the contents without a schema.
         process_events: called after each check, to send the command or the error.
     """
 
@@ -136,10 +135,11 @@ class ContentValidator:
         return False
 
     def _plan(self, edit: ConfigEdit, filler: Filler) -> Subject | None:
-        if isinstance(edit, Refill):  # a value cannot break the syntax
+        if isinstance(edit, Refill) or self._strictness is Strictness.OFF:  # a value cannot break the syntax
             new = edit.new_version(self._hub.configs)
-            return plan_check(self._hub, edit, filler) if new is not None and new.schema else None
-        return None if self._strictness is Strictness.OFF else plan_check(self._hub, edit, filler)
+            if new is None or not is_schema(new.schema):
+                return None
+        return plan_check(self._hub, edit, filler)
 
     def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
         for each in edits:
@@ -169,7 +169,7 @@ class ContentValidator:
             yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
 
     async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str] | None:
-        """Return the verdict on a content that is published already, or None after ``seconds``."""
+        """Return the verdict on a content, or None after ``seconds``."""
         waiting = [subject]
         result: tuple[ValidationResult, str] | None = None
 
@@ -241,21 +241,20 @@ class ContentValidator:
             verdict, why = ValidationResult.UNKNOWN, too_long
         if verdict is ValidationResult.FITS and subject.evading_type:
             verdict, why = ValidationResult.EVADED, subject.evading_type
-        key = (subject.namespace, subject.group, subject.data_id)
         if verdict is ValidationResult.FITS:
-            if subject.sets_schema and subject.schema and subject.type not in DOCUMENT_TYPES:
-                _logger.warning("the schema does not apply to the type of its configuration: config=%s/%s/%s", *key)
             return None
         refused = build_refusal(subject, verdict, why)
-        if self._strictness is Strictness.ERROR or (verdict is ValidationResult.SCHEMA and subject.sets_schema):
+        if self._strictness is Strictness.ERROR or (
+            _is_enforced(subject, verdict, why)
+            and (not isinstance(edit, Refill) or await self._fits_now(process, edit))
+        ):
             return refused
-        if isinstance(edit, Refill) and await self._fits_now(process, edit):
-            return refused
-        _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
+        if self._strictness is Strictness.WARN:
+            _logger.warning("validation failed: %s config=%s/%s/%s", refused, *edit.key)
         return None
 
-    async def _fits_now(self, process: SchemaProcess, edit: Refill) -> bool:
-        """Return whether a template passes its check with the stored values."""
+    async def _fits_now(self, process: SchemaProcess, edit: ConfigEdit) -> bool:
+        """Return whether a template passes its check with the stored values. Otherwise it would block them all."""
         subject = self._plan(edit, Filler(self._state[Values]))
         if subject is None or subject.too_long is not None:
             return False
@@ -279,6 +278,13 @@ class ContentValidator:
             except trio.WouldBlock:
                 return
             self._deliver(done, NotReady(_STOPPING))
+
+
+def _is_enforced(subject: Subject, verdict: ValidationResult, why: str) -> bool:
+    """Return whether a failed check concerns a schema. A stored one that is invalid has never checked anything."""
+    if verdict is ValidationResult.SCHEMA:
+        return subject.sets_schema or why == _LIBRARY_MISSING
+    return bool(subject.schema) and (subject.type in DOCUMENT_TYPES or bool(subject.evading_type))
 
 
 def _too_slow() -> ConfigRefused:

@@ -9,9 +9,9 @@ import trio
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
-from nacos_core.domain.config.warnings import describe_unenforced
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
 from nacos_core.features.change_store.state import ChangeStore
@@ -25,13 +25,14 @@ from nacos_core.features.keys.starts import Later, Start, find_start
 from nacos_core.features.values.state import Values
 from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
-from nacos_core.formats.validation.schema import DOCUMENT_TYPES, explain_unenforced
+from nacos_core.formats.keys.objections import list_objections
 from nacos_core.replication.commands import md5
 from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest, KeyWarning
 from nacos_core.server.authorization import author_of, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.key_reader import KeyReader
+from nacos_core.server.objections import Doubted, read_confirmed, require_confirmed
 from nacos_core.server.parameters import Body, Input, Parameters, composed, flag, optional_text, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
@@ -109,12 +110,14 @@ class _Change:
         if start.version is None:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
-        warnings = [*edited.warnings, *(self._warn_of_schema(start.version) if edited.changes else ())]
+        objections = list_objections(self._config, edited.warnings)
+        warnings = [each for each in edited.warnings if self._is_dry_run or not each.needs_consent]
         texts, edits = [each.text for each in warnings], _merge_edits(start, edited)
         answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(texts))
         command = self._build_command(start, start.version, edited.content)
+        writes, request, plan = self._context.writes, self._call.request, self._wanted.plan
         try:
-            forecast = await self._context.writes.foresee(command, self._call.request, self._wanted.plan, edits)
+            forecast = await writes.foresee(command, request, plan, edits)
             if self._find_start() != start:
                 return None
             if forecast.refusal and self._is_dry_run:
@@ -122,8 +125,14 @@ class _Change:
             if forecast.is_unchanged or self._is_dry_run:
                 answer.meetings = forecast.meetings
                 answer.warnings += forecast.warnings
-            if not forecast.is_unchanged:
-                await (self._check(command, answer) if self._is_dry_run else self._write(command, edits, answer))
+            if self._is_dry_run:
+                known = [*objections, *forecast.objections]
+                known += [] if forecast.is_unchanged else await self._check(command, answer)
+                answer.objections = await writes.find_objections(command, request, plan, known)
+            elif forecast.is_unchanged:
+                require_confirmed([*objections, *forecast.objections], read_confirmed(request))
+            else:
+                await self._write(command, edits, answer, objections)
         except Submitted as submitted:
             raise _add_warnings(submitted.with_warnings(texts), warnings) from None
         except (CommandRefused, ConfigRefused) as error:
@@ -132,16 +141,6 @@ class _Change:
             raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
         answer.coded_warnings = _code_warnings(answer.warnings, warnings, answer.meetings)
         return answer
-
-    def _warn_of_schema(self, version: Version) -> list[KeyWarning]:
-        """Say that a schema has not guarded the change. Its author may never see the content or that schema."""
-        strictness, type = self._context.settings.config_validation, version.fields.get("type", "")
-        why, data_id = explain_unenforced(strictness, type), self._config[2]
-        if not why or not version.fields.get("schema", "").strip():
-            return []
-        arguments = {"dataId": data_id} | ({} if type in DOCUMENT_TYPES else {"type": type})
-        arguments |= {} if strictness.value == "error" else {"validation": strictness.value}
-        return [KeyWarning("schema-unenforced", describe_unenforced(data_id, why), arguments=arguments)]
 
     def _find_start(self) -> Start:
         return find_start(self._context.state, self._config, self._later)
@@ -188,23 +187,32 @@ class _Change:
         # The MD5 of a publication would not do as the condition: it also suits a configuration that was removed.
         return ApplyChanges([ConfigChange(publication, start.revision)], self._message, self._author)
 
-    async def _check(self, command: PublishConfig | ApplyChanges, answer: KeysChanged) -> None:
+    async def _check(self, command: PublishConfig | ApplyChanges, answer: KeysChanged) -> list[Objection]:
+        """Raise the refusal that a write would get, and return the objections to its places."""
         context = self._context
         if isinstance(command, ApplyChanges):
             await context.background.run_steps(command.fill_all(context.state))
             if refusal := command.find_quota_refusal(context.hub):
                 raise read_refusal(refusal.kind, refusal.text)
-        await context.writes.check([command], self._call.request)
         answer.state = "checked"
+        try:
+            await context.writes.check([command], self._call.request)
+        except Doubted as doubted:
+            return doubted.objections
+        return []
 
     async def _write(
-        self, command: PublishConfig | ApplyChanges, edits: tuple[KeyEdit, ...], answer: KeysChanged
+        self,
+        command: PublishConfig | ApplyChanges,
+        edits: tuple[KeyEdit, ...],
+        answer: KeysChanged,
+        objections: list[Objection],
     ) -> None:
         context, request, plan = self._context, self._call.request, self._wanted.plan
         auditor = context.auditor if request.user is not None and plan is None else None
         note = auditor.watch(request, command.edits()[0]) if auditor and isinstance(command, ApplyChanges) else None
         (result,) = await context.writes.apply_all(
-            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=edits
+            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=edits, objections=objections
         )
         if isinstance(result, NacosCoreError):
             raise result

@@ -5,11 +5,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core._core import HttpRequest
+from nacos_core.common.objections import is_confirmed
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.review.bases import Base, check_rollouts, list_bases
 from nacos_core.features.review.commands.guarded import Guarded
 from nacos_core.features.review.merging import check_conditions
@@ -31,8 +33,10 @@ def find_bases(write: "Write") -> list[Base]:
     if not isinstance(request, HttpRequest):
         return list(list_bases(command, is_computed=None))
 
-    if request.path.endswith("/cs/config/key"):  # the server has computed the content, whatever the sender says
+    if write.is_computed:  # whatever the sender says
         return list(list_bases(command, is_computed=True))
+    if isinstance(command, PromoteGray) and is_confirmed("undoes-change", write.confirmed):  # a whole content
+        return list(list_bases(command, is_computed=False))
     if said := request.parameters.get("keepBase", "").lower():
         if said not in ("true", "false"):
             raise ConfigRefused(f"parameter 'keepBase' is {said[:40]!r}, it must be true or false")

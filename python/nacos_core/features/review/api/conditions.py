@@ -9,16 +9,17 @@ from typing import TYPE_CHECKING
 from nacos_core import limits
 from nacos_core._core import HttpRequest
 from nacos_core.common.names import KEEP_BASE_HEADER, Key
+from nacos_core.common.objections import Objection, is_confirmed
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
-from nacos_core.errors import CasMismatch, ConfigRefused
+from nacos_core.errors import CasMismatch
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.config.releases import find_formal_change, find_release
 from nacos_core.features.review.api.base_guard import find_bases
-from nacos_core.features.review.commands.guarded import PROMOTION_UNDOES
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.server.review_terms import wants_review
+from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
@@ -51,10 +52,15 @@ class StrictConditions:
 
     def _check_promotion(self, write: "Write", promotion: PromoteGray, request: HttpRequest) -> None:
         release = find_release(self._configs, promotion.key, promotion.name)
-        if request.parameters.get("keepBase", "").lower() == "true":
-            if release is not None and find_formal_change(self._configs, promotion.key, release):
-                raise ConfigRefused(PROMOTION_UNDOES)
-            write.seen_md5 = self._configs.md5(*promotion.key)
+        if request.parameters.get("keepBase", "").lower() == "false" or is_confirmed("undoes-change", write.confirmed):
+            return
+        if release is not None and (change := find_formal_change(self._configs, promotion.key, release)):
+            user = f" by {change.user}" if change.user else ""
+            event = f"was changed{user} at {timestamp(change.time).partition('.')[0]}Z, after the gray release began"
+            text = f"{promotion.data_id} {event}, and a promotion would undo that"
+            remedy = "see `config history`, and put that change into the release"
+            write.objections += (Objection("undoes-change", text, remedy, "/".join(promotion.key)),)
+        write.seen_md5 = self._configs.md5(*promotion.key)
 
     async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
         """See ``Step.check_all``. Only a write in steps has a condition, and it is one command."""

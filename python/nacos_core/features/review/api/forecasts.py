@@ -2,24 +2,33 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 from weakref import WeakKeyDictionary
 
 import trio
 
 from nacos_core.common.meetings import list_warnings
-from nacos_core.errors import NacosCoreError
+from nacos_core.common.objections import Objection
+from nacos_core.errors import CommandRefused, NacosCoreError
+from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.gray_commands import WithGray
+from nacos_core.features.config.questioned import is_questioned
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.viewers import build_viewer
 from nacos_core.features.review.meetings import Intent, foresee
+from nacos_core.features.review.objections import applies_folder, is_of_folder, object_to_meeting
+from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.review.survey import Items, Survey
 from nacos_core.features.review.wording import word
 from nacos_core.features.rollouts.commands import StartChangeRollout
+from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.results.meetings import Forecast
+from nacos_core.server.objections import is_own_writer
 from nacos_core.server.receipts import WAIT_SECONDS
+from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
     from nacos_core.features.review.bases import Base
@@ -46,6 +55,34 @@ class Forecaster:
 
         await self._context.background.for_each(writes, add)
         return await self._tell(request, Intent(items, [each.command for each in writes], bases, later), WAIT_SECONDS)
+
+    def object(self, write: "Write") -> bool:
+        """Hold a direct write until its objections are known. This is a step of the stage ``objections``."""
+        if not self._may_meet(write):
+            return True
+        return self._context.writes.hold(write, partial(self.object_to_all, write.request, [write]))
+
+    async def object_to_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
+        """Add the objections to the open changes that direct writes meet. The gate does that for the others."""
+        if request is not None and writes and self._may_meet(writes[0]):
+            forecast = await self.foresee(request, writes, None)
+            if forecast.refusal:  # nobody is to confirm a write that the members refuse
+                raise CommandRefused(forecast.refusal)
+            writes[0].objections += tuple(forecast.objections)
+
+    async def object_to_approval(self, request: "Request", approved: StoredRequest) -> list[Objection]:
+        """Return the objections to applying a request now. Its author has confirmed those of its contents."""
+        items, commands = Items(), self._state[Reviews].decode(approved)
+        await self._context.background.for_each(commands, partial(items.add, self._state))
+        own_id = self._state[ChangeStore].find_id(approved.name)
+        forecast = await self._tell(request, Intent(items, commands), WAIT_SECONDS)
+        return [] if forecast.refusal else [each for each in forecast.objections if each.arguments["id"] != own_id]
+
+    def _may_meet(self, write: "Write") -> bool:
+        assert write.request is not None, "only requests pass this stage"
+        if not (self._state[Rollouts].active or any(each.stage in PENDING for each in self._state[Reviews])):
+            return False
+        return is_questioned(write.command, is_own_writer(write.request)) and not wants_review(write.request)
 
     def watch(self, write: "Write") -> bool:
         """Note how the open changes stand before a write that gets a receipt. This is a step of that stage."""
@@ -80,4 +117,16 @@ class Forecaster:
         if verdicts:
             found = foresee(self._state, intent, verdicts)
         viewer = build_viewer(self._context, request)
-        return Forecast(found.is_unchanged, word(self._state, viewer, intent.items, found.met), found.refusal)
+        forecast = Forecast(found.is_unchanged, [], found.refusal, [])
+        is_due = intent.request is None or intent.request.at_ms  # otherwise its approval meets the objections
+        is_folder = any(map(applies_folder, intent.commands))
+        for met in found.met:
+            for meeting in word(self._state, viewer, intent.items, [met]):
+                forecast.meetings.append(meeting)
+                if not is_due or isinstance(met.other, str) or (is_folder and is_of_folder(self._state, met.other)):
+                    continue
+                if objection := object_to_meeting(
+                    met.other, meeting, is_unchanged=found.is_unchanged, is_folder=is_folder
+                ):
+                    forecast.objections.append(objection)
+        return forecast

@@ -23,7 +23,6 @@ from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.refills import Refill
-from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
@@ -49,7 +48,7 @@ from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.receipts import shorten
 from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_number, read_terms, wants_review
-from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.server.writes import PlainWrites, Write, confirm_all
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
@@ -187,6 +186,9 @@ class ReviewGate:
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
         keyed = _list_keyed(writes)
         await self._check_later(wish, changes, keyed)
+        if writes:
+            writes[0].objections += tuple(forecast.objections)
+            confirm_all(writes)
         saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases, keyed))
         assert isinstance(saved, int), "refusals are raised"
         details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
@@ -195,8 +197,6 @@ class ReviewGate:
         warnings = [text for each in writes for text in each.warnings]
         if keyed and context.state[VersionState].used < BASES_VERSION:
             warnings.append(f"a change of another key will outdate it, because {explain_unfinished(BASES_VERSION)}")
-        for each in changes:
-            warnings += warn_of_namespaces(context.state, each)
         return self._build_answer(saved, wish.stage, forecast.meetings, warnings)
 
     async def _select_changes(self, request: "Request", wish: _Wish, commands: list[Command]) -> list[Command]:

@@ -14,6 +14,7 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.review import differences
 from nacos_core.features.review.api.following import KeyFollower
+from nacos_core.features.review.api.forecasts import Forecaster
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
 from nacos_core.features.review.api.viewers import build_viewer
@@ -30,6 +31,7 @@ from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_admi
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
+from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, optional_flag, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, NOT_FOUND
@@ -206,6 +208,10 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
                 call.note(*entry)
 
     await _check_later(call, request)
+    is_due = request.stage == "open" and request.at_ms <= call.context.log_clock.agreed_ms()
+    if is_due and asked.revision == request.revision and not call.context.state[Reviews].is_stale(request):
+        objections = await call.context.own(Forecaster).object_to_approval(call.request, request)
+        require_confirmed(objections, read_confirmed(call.request))
     approval = ApproveRequest(request.id, user, asked.revision, read_message(asked.comment))
     if not request.keyed:
         return _propose(call, request, approval, record)

@@ -1,8 +1,8 @@
 //! Turns plain publications into commands of the log, so that Python can check and propose many at once.
 //!
 //! A publication is plain if it names only a content and perhaps a type, and if its configuration is no template, is
-//! not encrypted and has no gray release. This module refuses nothing: any other request, and any doubtful one, goes to
-//! Python's handler.
+//! not encrypted and has neither a schema nor a gray release. This module refuses nothing: any other request, and any
+//! doubtful one, goes to Python's handler.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -183,7 +183,7 @@ fn build(
         .decide((sender, source), Action::Write, Resource { kind: Kind::Config, key }, Some(state.now_ms))
         .ok()?;
     let current = configs.get(key);
-    if current.is_some_and(|current| current.is_template || !current.encrypted_data_key.is_empty())
+    if current.is_some_and(|it| it.is_template || it.schema.is_some() || !it.encrypted_data_key.is_empty())
         || (configs.gray_count() > 0 && !configs.grays(key).is_empty())
     {
         return None;

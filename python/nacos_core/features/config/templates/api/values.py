@@ -17,8 +17,6 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.releases import find_unchanged
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_right, has_right
-from nacos_core.features.config.templates.tasks.places import PlaceGuard, asks_for_force
-from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -38,6 +36,7 @@ from nacos_core.server.authorization import ANY, Action, Kind, check_namespace, 
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
+from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
@@ -145,7 +144,6 @@ class SetValue(ChangeOfValue):
         Input("sharedWith", "Other namespaces that may refer to it, separated by commas (default: unchanged).")
     )
     restored: int = integer("restore", "Revision of an earlier version, whose text it gets again.")
-    is_forced: bool = flag("force", "Also if a place of a template cannot carry the text.")
 
 
 @endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
@@ -191,16 +189,17 @@ def _choose_text(asked: SetValue, old: Value | None) -> str | msgspec.UnsetType:
 async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
     command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
     users, users_count = await _find_users(call, change.reference)
-    forecast = await call.context.writes.foresee(command, call.request)
-    if forecast.is_unchanged and not read_terms(call.request).get("reviewAt"):  # review refuses such a schedule
+    writes, request = call.context.writes, call.request
+    forecast = await writes.foresee(command, request)
+    if forecast.is_unchanged and not read_terms(request).get("reviewAt"):  # review refuses such a schedule
+        require_confirmed(forecast.objections, read_confirmed(request))
         return ChangedValue(None, users, users_count, meetings=forecast.meetings, is_unchanged=asked.is_dry_run)
-    warnings = await call.context.own(PlaceGuard).inspect([command], is_forced=asks_for_force(call.request))
-    warnings += warn_of_namespaces(call.context.state, command)
     if asked.is_dry_run:
-        await call.context.writes.check([command])
-        return ChangedValue(None, users, users_count, warnings, meetings=forecast.meetings)
+        objections = await writes.find_objections(command, request, known=forecast.objections)
+        await writes.check([command], request, objections)
+        return ChangedValue(None, users, users_count, meetings=forecast.meetings)
     applied = await apply_checked(call, command)
-    return ChangedValue(applied.id, users, users_count, warnings, applied.change_id)
+    return ChangedValue(applied.id, users, users_count, change_id=applied.change_id)
 
 
 class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=True):

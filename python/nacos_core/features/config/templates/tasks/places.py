@@ -1,6 +1,6 @@
-"""The step of the stage ``secrets`` that refuses a text which its place cannot carry (docs/reference/templates.md).
+"""The step of the stage ``secrets`` that objects to a text which its place cannot carry (docs/reference/templates.md).
 
-Only the node that receives a write checks this. Members apply the log as it is, so forced and older contents stay.
+Only the node that receives a write checks this. Members apply the log as it is, so confirmed and older contents stay.
 """
 
 from collections import Counter
@@ -10,9 +10,10 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.common.names import FORCE_HEADER, Key
+from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection, is_confirmed
 from nacos_core.domain.values.misfits import check_places
-from nacos_core.errors import Coded, CommandRefused, ConfigRefused, NacosCoreError, NotReady, Overloaded
+from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
@@ -20,7 +21,6 @@ from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import format_of
-from nacos_core.server.background import BUSY
 
 if TYPE_CHECKING:
     from nacos_core.domain.values.misfits import Misfit
@@ -30,14 +30,6 @@ if TYPE_CHECKING:
 
 _AT_ONCE_COUNT: Final = 20
 """Places that are checked before a write is held for the others."""
-_NAMED_COUNT_MAX: Final = 5
-
-
-class TextUnfit(ConfigRefused, Coded):
-    """A place of a template cannot carry the text of its value. Nothing was written."""
-
-    status = 400
-    code = (20422, "a place cannot carry the text")
 
 
 class _Finding(NamedTuple):
@@ -48,8 +40,12 @@ class _Finding(NamedTuple):
     value: str
     misfit: "Misfit"
 
-    def __str__(self) -> str:
-        return f"{self.name}:{self.misfit.line} cannot carry the text of {self.value} ({self.misfit.why})"
+    @property
+    def objection(self) -> Objection:
+        """The same for the sender of the write."""
+        place, why = f"{self.name}:{self.misfit.line}", self.misfit.why
+        text, arguments = f"{place} cannot carry the text of {self.value} ({why})", {"place": place, "why": why}
+        return Objection("text-unfit", text, "change the text or the template", self.value, arguments)
 
 
 class PlaceGuard:
@@ -59,42 +55,22 @@ class PlaceGuard:
         self._context = context
 
     def check(self, write: "Write") -> bool:
-        """Raise ``TextUnfit`` for a write that would add a misfit, or hold it if it has many places."""
+        """Object to each misfit that a write would add. Hold the write meanwhile if it has many places."""
         if type(write.command) is PublishConfig or not _needs_check(write):  # the frequent case is no template
             return True
-        findings = self._scan(write.command)
-        first = list(islice(findings, _AT_ONCE_COUNT))
+        first = list(islice(self._scan(write.command), _AT_ONCE_COUNT))
         if len(first) < _AT_ONCE_COUNT:
-            _judge(first)
+            write.objections += tuple(each.objection for each in first if each)
             return True
-        if not self._context.background.start(partial(self._decide, write)):
-            raise Overloaded(BUSY)
-        return False
+        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
 
     async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
-        """Refuse a bulk write if ``check`` refuses one of its parts."""
+        """See ``Step.check_all``."""
         if writes and _needs_check(writes[0]):
-            await self.inspect([each.command for each in writes])
-
-    async def inspect(self, commands: "Sequence[Command]", *, is_forced: bool = False) -> list[str]:
-        """Return the warnings for these commands. Raise ``TextUnfit`` as ``check`` does, unless they are forced."""
-        scanned: list[_Finding | None] = []
-        findings = (each for command in commands for each in self._scan(command))
-        await self._context.background.for_each(findings, scanned.append)
-        found = list(filter(None, scanned))
-        if not is_forced:
-            _judge(found)
-        return _describe(found)
-
-    async def _decide(self, write: "Write") -> None:
-        refusal: NacosCoreError | None = NotReady("the node is stopping")
-        try:
-            await self.inspect([write.command])
-            refusal = None
-        except NacosCoreError as error:
-            refusal = error.with_traceback(None)
-        finally:
-            write.resume(refusal)
+            scanned: list[_Finding | None] = []
+            findings = (each for write in writes for each in self._scan(write.command))
+            await self._context.background.for_each(findings, scanned.append)
+            writes[0].objections += tuple(each.objection for each in scanned if each)
 
     def _scan(self, command: "Command") -> Iterator[_Finding | None]:
         """Yield after each place."""
@@ -133,30 +109,13 @@ class PlaceGuard:
             yield _Finding("/".join(edit.key), value, misfit) if is_new else None
 
 
-def asks_for_force(request: "Request") -> bool:
-    """Return whether a request accepts texts that their places cannot carry."""
-    given = [text for name, text in request.headers.items() if name.lower() == FORCE_HEADER]
-    return "true" in map(str.lower, (*given, getattr(request, "parameters", {}).get("force", "")))
-
-
 def _needs_check(write: "Write") -> bool:
-    if write.request is None:  # other writes without a request belong to one that was checked
-        return write.origin == "embedded" and not write.is_forced
-    return not asks_for_force(write.request)
+    if write.request is None and write.origin != "embedded":  # it belongs to a write that was checked
+        return False
+    return not is_confirmed("text-unfit", write.confirmed)
 
 
 def _check(key: Key, content: bytes, type: str, filler: Filler) -> "Iterator[Misfit | None]":
     with suppress(CommandRefused, ValueError):  # such a template is refused when it is applied
         texts = filler.find_texts(key, parse(key, content, type))
         yield from check_places(key[2], format_of(key[2], type), content, texts)
-
-
-def _judge(findings: Sequence[_Finding | None]) -> None:
-    if refused := [each for each in findings if each and not each.misfit.is_warning]:
-        remedy = "Change the text or the template, or write it all the same with --force (parameter force=true)"
-        raise TextUnfit(f"{'; '.join(_describe(refused))}. {remedy}")
-
-
-def _describe(findings: Sequence[_Finding]) -> list[str]:
-    more_count = len(findings) - _NAMED_COUNT_MAX
-    return [*map(str, findings[:_NAMED_COUNT_MAX]), *([f"{more_count} more places"] if more_count > 0 else [])]

@@ -1,0 +1,108 @@
+"""The objections to one content. A node raises them for its own writers, and the client in the place of Nacos."""
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
+from nacos_core.domain.values.references import list_references
+from nacos_core.formats.content_types import DEFAULT_TYPE, find_keyed_format
+
+if TYPE_CHECKING:
+    from nacos_core.domain.config.archive import Archive
+    from nacos_core.results.config import Name
+
+ENCRYPTED_PREFIX: Final = "cipher-"
+"""Clients with an encryption plugin encrypt the configurations whose data id starts with it."""
+LINE_BYTES_MAX: Final = 4096
+"""Nobody types a longer line."""
+
+_RELATIVE_PATH: Final = re.compile(r"@?\.\.?[/\\]\S+|@[\w/~-]\S*\.[a-z]+")
+"""The at sign is how curl names a file."""
+_PATH: Final = re.compile(r"(?:[A-Z]:)?[\w./\\~-]+\.[a-z]+")
+_SETTING: Final = re.compile(r"([\w.@\[\]-]+)\s*(?:=(?!=*\Z)|:\s)")
+"""``KEY=VALUE`` or ``KEY: VALUE``. Base64 ends with the same sign as the first."""
+
+
+def object_to_line(key: Key, type: str, new: str, old: str, *, may_view: bool = True) -> Iterator[Objection]:
+    """Object to a whole content of one line that was probably meant as the name of a file, or as one key.
+
+    Args:
+        old: the content that it replaces; empty if there is none.
+        may_view: False keeps the keys and the length of that content from the writer.
+    """
+    line, data_id = new.strip(), key[2]
+    if "\n" in line or len(line) > LINE_BYTES_MAX:
+        return
+    if _RELATIVE_PATH.fullmatch(line) or (find_keyed_format(data_id, type) and _PATH.fullmatch(line)):
+        yield object_to_file_name(data_id, line)
+    elif _drops_settings(line, old, may_view=may_view):
+        lines_count = sum(1 for each in old.splitlines() if each.strip())
+        lost = f"all {lines_count} lines" if may_view and lines_count > 1 else "the whole content"
+        remedy = f"`nacos-core config key set {data_id} KEY VALUE` changes one key, and keeps the others"
+        yield Objection("replaces-content", f"this one line replaces {lost} of {data_id}", remedy, "/".join(key))
+
+
+def _drops_settings(line: str, old: str, *, may_view: bool) -> bool:
+    if line.startswith(("{", "[", "<")):  # a whole document may fit into one line
+        return line.startswith("{") and line.count('":') == 1 and old.count('":') > 1
+    kept = [each.strip() for each in old.splitlines() if each.strip()]
+    if len(kept) != 1:
+        return bool(kept)
+    setting, before = _SETTING.match(line), _SETTING.match(kept[0])
+    return bool(may_view and setting and (before is None or setting[1] != before[1]))
+
+
+def object_to_file_name(data_id: str, name: str) -> Objection:
+    """Return the objection to a content that is the name of a file."""
+    text = f"clients would get the text {name} as {data_id}, and not a file"
+    return Objection("file-name", text, f"--file {name.removeprefix('@')} reads the file")
+
+
+def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
+    """Object to a content that is no template, but has a reference that the plain content ``old`` did not have."""
+    if added := sorted(set(list_references(new)) - set(list_references(old))):
+        reference = f"${{{{ {added[0][3:-2]} }}}}"
+        text = f"{key[2]} is no template, so clients would get {reference} as it is written"
+        remedy = "--values fills it in, and --no-values keeps the text (in a folder: `values: true` or `false`)"
+        yield Objection("unfilled-reference", text, remedy, "/".join(key), {"reference": reference})
+
+
+def object_to_plain_text(key: Key) -> Iterator[Objection]:
+    """Object to a new configuration without an encrypted data key if its name promises an encryption."""
+    if key[2].startswith(ENCRYPTED_PREFIX):
+        text = f"the name {key[2]} promises an encryption, but its content would be stored as plain text"
+        remedy = "publish it with a client that has the encryption plugin, or move its passwords into secrets"
+        yield Objection("unencrypted", text, remedy, "/".join(key))
+
+
+def object_to_syntax(key: Key, type: str, why: str) -> Objection:
+    """Return the objection to a content that does not parse."""
+    remedy = f"correct it, or give it the type {DEFAULT_TYPE} if its readers take another syntax"
+    text = f"{key[2]} is not valid {type}: {why}"
+    return Objection("invalid-syntax", text, remedy, "/".join(key), {"type": type, "why": why})
+
+
+def object_to_namespace(namespace: str, why: str) -> Objection:
+    """Return the objection to a write into a namespace that does not exist."""
+    text, _, guess = why.partition("; ")
+    remedy = f"{guess} Correct" if guess else "correct"
+    remedy += f" the id, or run `nacos-core namespace add {namespace}`"
+    return Objection("unknown-namespace", text, remedy, arguments={"namespace": namespace})
+
+
+def object_to_omissions(archive: Archive, invalid: Iterable[Name] = ()) -> list[Objection]:
+    """Return an objection for each file of an archive that an import would leave out, also for the invalid ones."""
+    from nacos_core.domain.config.archive_names import is_system_file
+
+    reasons = {f"{each.group}/{each.data_id}": each.why for each in archive.absent}
+    reasons |= {f"{each.group}/{each.data_id}".lstrip("/"): each.message for each in invalid}
+    for entry in archive.unrecognized:
+        if not is_system_file(entry) and entry.rpartition(" ")[2] not in reasons:
+            reasons[entry] = "it is no configuration, or .metadata.yml lacks it"
+    remedy = "correct the archive"
+    return [
+        Objection("omits-files", f"the import would leave out {name} ({why})", remedy, arguments={"name": name})
+        for name, why in reasons.items()
+    ]

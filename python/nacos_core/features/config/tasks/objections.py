@@ -1,0 +1,149 @@
+"""The step of the stage ``objections`` for configurations and values (docs/reference/objections.md).
+
+Only the node that receives a write objects to it. Members apply the log as it is.
+"""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+from nacos_core._core import HttpRequest
+from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.objections import Objection, is_confirmed
+from nacos_core.common.suggestions import explain_unknown_namespace
+from nacos_core.domain.config import objections
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.features.config.change_sets import ApplyChanges, find_filler
+from nacos_core.features.config.commands import PublishConfig, PublishWithValues
+from nacos_core.features.config.drift import object_to_drift
+from nacos_core.features.config.edits import ConfigEdit, NewVersion
+from nacos_core.features.config.folders import ApplyFolder
+from nacos_core.features.config.gray_commands import PublishGray, WithGray
+from nacos_core.features.config.questioned import is_questioned
+from nacos_core.features.config.tasks.syntax import SyntaxCheck
+from nacos_core.features.namespaces.state import Namespaces
+from nacos_core.features.values.objections import object_to_value
+from nacos_core.features.values.state import Values
+from nacos_core.formats.validation.schema import explain_unenforced, is_schema
+from nacos_core.server.authorization import may_enter, may_view
+from nacos_core.server.objections import is_own_writer
+
+if TYPE_CHECKING:
+    from nacos_core.replication.commands import Command
+    from nacos_core.server.context import Context
+    from nacos_core.server.writes import Request, Write
+
+
+def _is_questioned(write: Write) -> bool:
+    return write.request is not None and is_questioned(write.command, is_own_writer(write.request))
+
+
+class Objector:
+    """Adds the objections to the contents, the values and the namespaces of writes."""
+
+    def __init__(self, context: Context) -> None:
+        self._context, self._state = context, context.state
+
+    def check(self, write: Write) -> bool:
+        """Hold a write of an own writer until its objections are known."""
+        if not _is_questioned(write):
+            return True
+        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
+
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
+        """See ``Step.check_all``."""
+        if request is None or not writes or not _is_questioned(writes[0]):
+            return
+        background, found, namespaces = self._context.background, list[Objection](), set[str]()
+        syntax = SyntaxCheck(self._context, request)
+        checks_syntax = not is_confirmed("invalid-syntax", writes[0].confirmed)
+
+        def scan() -> Iterator[None]:
+            for write in writes:
+                command, filler = write.command, find_filler(write.command, self._state)
+                for edit in _list_edits(command):
+                    if (new := edit.new_version(self._state.hub.configs)) is not None:
+                        found.extend(self._object_to_edit(request, write, edit, new))
+                        namespaces.add(edit.namespace)
+                        if checks_syntax:
+                            syntax.add(edit, new, filler)
+                    yield
+                if isinstance(command, ApplyChanges):
+                    yield from map(found.extend, self._object_to_apply(command))
+                    namespaces.update(each.namespace for each in command.values if each.text is not None)
+                    namespaces.difference_update(command.new_namespaces)
+
+        await background.run_steps(scan())
+        found += self._object_to_namespaces(request, namespaces)
+        writes[0].objections += (*found, *await syntax.run(is_bulk=len(writes) > 1))
+
+    def _object_to_edit(self, request: Request, write: Write, edit: ConfigEdit, new: NewVersion) -> Iterator[Objection]:
+        if new.encrypted_data_key:
+            return
+        old, is_visible = self._state.hub.configs.get(*edit.key), may_view(self._context, request, edit.key)
+        if isinstance(edit, PublishConfig | PublishGray) and not _takes_back(write.command):
+            if old is None:
+                yield from objections.object_to_plain_text(edit.key)
+            if len(new.content) <= objections.LINE_BYTES_MAX and _is_whole(request, write, edit):
+                before = old.text if old else ""
+                yield from objections.object_to_line(
+                    edit.key, new.type, new.content.decode(), before, may_view=is_visible
+                )
+            if b"${{" in new.content and not new.is_template and not _is_marked_plain(request, edit):
+                plain = old.text if old and is_visible and not old.values else ""
+                yield from objections.object_to_references(edit.key, new.content.decode(), plain)
+        schema = new.schema if new.schema_source == "command" and (old is None or old.schema != new.schema) else None
+        is_copy = write.label is not None or isinstance(write.command, ApplyChanges)  # it may have a remark of Nacos
+        if schema and (is_schema(schema) or not is_copy) and (why := explain_unenforced(schema, new.type)):
+            text = f"the schema of {edit.data_id} would check nothing, because {why}"
+            remedy = "attach a JSON Schema, and give the type with --type"
+            yield Objection("schema-unenforced", text, remedy, "/".join(edit.key), {"type": new.type})
+
+    def _object_to_apply(self, command: ApplyChanges) -> Iterator[Sequence[Objection]]:
+        """Yield after each item."""
+        if not _takes_back(command):
+            is_typed = not command.changes  # an extraction only moves texts that clients have already
+            yield from (list(object_to_value(self._state[Values], it, is_typed=is_typed)) for it in command.values)
+        if isinstance(command, ApplyFolder):
+            yield from object_to_drift(self._state, command)
+
+    def _object_to_namespaces(self, request: Request, ids: set[str]) -> Iterator[Objection]:
+        """Object to a namespace that was not created and is not in use. Clients of Nacos fill any id."""
+        created = self._state[Namespaces]
+        for id in sorted(ids - {DEFAULT_NAMESPACE}):
+            if created.get(id) or self._state.hub.configs.count(id):
+                continue
+            if all(each.namespace != id for each in self._state[Values]):
+                names = {DEFAULT_NAMESPACE: "", **{each.namespace: each.name for each in created}}
+                known = {each: name for each, name in names.items() if may_enter(self._context, request, each)}
+                yield objections.object_to_namespace(id, explain_unknown_namespace(id, known))
+
+
+def _list_edits(command: Command) -> Sequence[ConfigEdit]:
+    if isinstance(command, ApplyChanges):
+        return command.edits()
+    edit = command.release if isinstance(command, WithGray) else command
+    return [edit] if isinstance(edit, ConfigEdit) else []
+
+
+def _takes_back(command: Command) -> bool:
+    return isinstance(command, ApplyChanges) and bool(command.undone_id)
+
+
+def _read_parameter(request: Request, name: str) -> str:
+    return request.parameters.get(name, "") if isinstance(request, HttpRequest) else ""
+
+
+def _is_marked_plain(request: Request, edit: ConfigEdit) -> bool:
+    return isinstance(edit, PublishWithValues) or _read_parameter(request, "values").lower() == "false"
+
+
+def _is_whole(request: Request, write: Write, edit: PublishConfig | PublishGray) -> bool:
+    """Return whether the author has written a content without a look at the present one, as far as that shows."""
+    command = write.command
+    if edit.cas_md5 not in ("", NO_CONTENT_MD5) or write.label or write.is_computed:
+        return False
+    if isinstance(command, ApplyChanges):  # `config set --steps`; all others name the revisions that they have read
+        is_single = write.plan is not None and len(command.changes) == 1 and not isinstance(command, ApplyFolder)
+        return is_single and _read_parameter(request, "keepBase") != "true"
+    return True

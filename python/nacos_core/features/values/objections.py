@@ -1,0 +1,35 @@
+"""The objections to the text of a value (docs/reference/objections.md)."""
+
+from collections.abc import Iterator
+
+from nacos_core.common.objections import Objection
+from nacos_core.features.values.changes import ValueChange
+from nacos_core.features.values.state import Values
+from nacos_core.formats.masking import hiding
+
+
+def object_to_value(values: Values, change: ValueChange, *, is_typed: bool) -> Iterator[Objection]:
+    """Object to a password that would be a plain value, and to a secret that applications may read differently.
+
+    Args:
+        is_typed: a person has given the text. Otherwise clients have it already.
+    """
+    name, text, old = change.name, change.text, values.get(change.reference)
+    if not text:
+        return
+    if not change.is_secret:
+        if old is None and hiding.hide_value(name, text) != text:
+            why = f"{change.reference} looks like a secret, but every viewer could read it as a plain value"
+            remedy = "--secret keeps it hidden; in a folder, write {secret: true}"
+            yield Objection("plain-secret", why, remedy, change.reference)
+    elif is_typed and (old is None or text != old.current.text) and (doubt := _doubt_secret(text)):
+        kind, why, remedy = doubt
+        yield Objection("doubtful-secret", f"the secret {name} {why}", remedy, change.reference, {"kind": kind})
+
+
+def _doubt_secret(text: str) -> tuple[str, str, str] | None:
+    if text != text.strip() and "\n" not in text.strip():
+        return "space", "begins or ends with white space, which nobody can see later", "remove that"
+    if "#{" in text or "}" in text.partition("${")[2]:
+        return "braces", "has a part that Spring takes for a placeholder or an expression", "choose one without braces"
+    return None
