@@ -11,7 +11,6 @@ from nacos_core.features.accounts.tokens import TokenRefused, Tokens
 from nacos_core.features.clocks.rules import find_correction
 from nacos_core.node import open_node
 from nacos_core.system.clock import system_uptime, system_wall_clock
-from support.accounts import ADMINISTRATOR_PASSWORD
 from support.skipping_nodes import DAY_MS, HOUR_MS, Machine, copy, kinds, on_machine, schedule
 
 if TYPE_CHECKING:
@@ -63,11 +62,11 @@ async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
 
 @pytest.mark.thorough
 @on_machine
-async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(machine: Machine, tmp_path: Path) -> None:
-    async with machine.run(tmp_path / "old", port=0, auth=True, admin_password=ADMINISTRATOR_PASSWORD) as node:
+async def test_folder_from_the_future_applies_nothing_early_and_recovers(machine: Machine, tmp_path: Path) -> None:
+    async with machine.run(tmp_path / "old") as node:
         await schedule(node, "sale", machine.clock.wall_ms() + HOUR_MS)
         copy(node, tmp_path / "new", is_copy=False, ahead_ms=2 * HOUR_MS)
-    async with machine.run(tmp_path / "new", port=0, auth=True, admin_password=ADMINISTRATOR_PASSWORD) as node:
+    async with machine.run(tmp_path / "new") as node:
         assert kinds(node) == []
         assert node.config.get("sale") is None
         await machine.skip(3600)

@@ -16,6 +16,7 @@ from nacos_core.features.memory import feature as memory
 from nacos_core.node import run_node
 from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Feature
 from nacos_core.server.writes import Step, passes_no_batch
 from nacos_core.system.memory import SMALLEST_SHARE

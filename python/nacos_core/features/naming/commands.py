@@ -4,10 +4,10 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
-from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import (
     Command,
     Growth,
@@ -89,7 +89,7 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
-            wide_input.change_metadata(state, self._key, self.change, index, now_ms)
+            change_metadata(state, self._key, self.change, index, now_ms)
         return None
 
     def describe(self) -> tuple[str, str]:
@@ -131,3 +131,9 @@ COMMANDS: Final = (
     ChangeMetadata,
     SetSwitch,
 )
+
+
+def change_metadata(state: "StateMachine", service: Key, change: bytes, index: int, now_ms: int) -> None:
+    """Apply a change with the limit that held at its place in the log: a refusal must stay a refusal."""
+    state.hub.naming.set_wide_overlays(rules_of(state).takes_wide_input)
+    state.hub.naming.change_metadata(*service, change, now_ms, index=index)

@@ -9,7 +9,7 @@ from typing import Final
 import trio
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, conditions, instance_log, wide_input
+from nacos_core.features.naming import commands, conditions, instance_log
 from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
     admission,
@@ -37,7 +37,7 @@ from nacos_core.features.naming.api import (
 from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.naming.reach import Reach, choose_reach
 from nacos_core.features.naming.switches import ClusterSwitches
-from nacos_core.features.naming.tasks.conditions import stores_conditions, watch_conditions
+from nacos_core.features.naming.tasks.conditions import watch_conditions
 from nacos_core.features.naming.tasks.drain_member import DRAIN
 from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
@@ -46,7 +46,6 @@ from nacos_core.features.naming.tasks.list_sizes import ListSizes
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
 from nacos_core.features.naming.topics import UNCHECKED
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
@@ -57,11 +56,6 @@ from nacos_core.system.hosts import resolve
 def _allows_pushes(state: StateMachine) -> Callable[[], bool]:
     switches = state[ClusterSwitches]
     return lambda: switches.current.push_enabled
-
-
-def _set_admission(context: Context) -> None:
-    takes_wide = wide_input.takes_wide(context.state[VersionState], context.cluster.founding_version)
-    context.hub.naming.set_admission(context.settings.metadata_max_length, takes_wide)
 
 
 def _find_reach(settings: Settings) -> Reach:
@@ -77,8 +71,7 @@ def _open(host: Host) -> None:
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
-    context.state[VersionState].when_changed(partial(_set_admission, context))
-    _set_admission(context)
+    host.hub.naming.set_admission(host.settings.metadata_max_length, True)
     context.cluster_query.answer(DRAIN, partial(drain.answer_member, context))
     if reach := host.keep(_find_reach(host.settings)):
         checks = HealthChecks(
@@ -97,7 +90,6 @@ def _open(host: Host) -> None:
 
 async def _start(host: Host) -> None:
     context = host.context
-    _set_admission(context)  # a new member knows its cluster only now
     if context.cluster.incarnation > 1:
         context.own(FileReports).lost_at = trio.current_time()
     context.standing.sources.append(context.own(ListSizes).list_troubles)
@@ -133,10 +125,9 @@ def _drop_removed_services(context: Context) -> None:
 
 
 def _measure(context: Context) -> Iterator[Family]:
-    if stores_conditions(context):
-        counts = Counter(each.state for each in context.state[conditions.Conditions].stored.values())
-        samples = [({"state": str(state)}, float(counts[state])) for state in conditions.TROUBLES]
-        yield Family("services_in_trouble", "gauge", "Services of the cluster in trouble. Labels: state.", samples)
+    counts = Counter(each.state for each in context.state[conditions.Conditions].stored.values())
+    samples = [({"state": str(state)}, float(counts[state])) for state in conditions.TROUBLES]
+    yield Family("services_in_trouble", "gauge", "Services of the cluster in trouble. Labels: state.", samples)
     if context.own(Reach):
         health = context.own(HealthChecks)
         yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)

@@ -12,7 +12,6 @@ from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.records import InstanceItems
 from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import (
     InstanceName,
     MergeMetadata,
@@ -21,7 +20,7 @@ from nacos_core.features.naming.changes import (
     UpdateInstance,
     write_change,
 )
-from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, change_metadata
 from nacos_core.replication.commands import (
     Command,
     Incomplete,
@@ -188,7 +187,7 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
             fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
             unset = [name for name in fields if getattr(old, name) is None]
             change = UpdateInstance(edit.name, old.enabled, old.weight, old.metadata, unset)
-            wide_input.change_metadata(state, self.service, write_change(change), index, now_ms)
+            change_metadata(state, self.service, write_change(change), index, now_ms)
         if edit.registration is not None:
             instance = write_instances(edit.registration)
             state.hub.naming.apply_persistent(old is not None, *self.service, instance, now_ms, index=index)

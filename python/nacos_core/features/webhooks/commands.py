@@ -1,17 +1,17 @@
 """Commands of the log for webhooks."""
 
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import DIFFERENCES_VERSION, GROUPS_VERSION, REASONS_VERSION
+from nacos_core.domain.releases import DIFFERENCES_VERSION
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, Target, Webhooks
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -20,8 +20,6 @@ TARGETS_COUNT_MAX: Final = 32
 
 
 class _OfWebhooks(Command, frozen=True):
-    min_version: ClassVar[int] = 2
-
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("webhook"),)
 
@@ -32,9 +30,7 @@ class _OfTarget(_OfWebhooks, frozen=True):
     gets_differences: bool = False
 
     def needed_version(self) -> int:
-        if self.gets_differences:
-            return DIFFERENCES_VERSION
-        return GROUPS_VERSION if self.groups else self.min_version
+        return DIFFERENCES_VERSION if self.gets_differences else 0
 
     def describe(self) -> tuple[str, str]:
         target = self.target
@@ -83,9 +79,6 @@ class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         return state[Webhooks].remove(self.name)
 
-    def was_refused(self, outcome: RawOutcome) -> bool:
-        return outcome is False or super().was_refused(outcome)
-
     def describe(self) -> tuple[str, str]:
         return f"webhook {self.name}", ""
 
@@ -110,9 +103,6 @@ class Announce(_OfWebhooks, frozen=True, tag="webhook.announce"):
 
     event: Event
 
-    def needed_version(self) -> int:
-        return 3 if self.event.type == "client.rejected" else self.min_version
-
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Webhooks].announce(self.event)
         return None
@@ -122,7 +112,6 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
     """Queue an event for each service that has gone down or recovered, unless an earlier leader has done that."""
 
     need = "nothing"
-    best_version = REASONS_VERSION
 
     down: list[Key]
     recovered: list[Key]
@@ -139,9 +128,7 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
         for key in self.recovered:
             if known.pop(key, None) is not None:
                 webhooks.announce(_of_service("service.recovered", now_ms, key, "has serving instances again"))
-        reasons = (
-            dict(zip(self.down, self.reasons, strict=False)) if state[VersionState].used >= REASONS_VERSION else {}
-        )
+        reasons = dict(zip(self.down, self.reasons, strict=False)) if rules_of(state).explains_outages else {}
         for key in self.down:
             if key not in known and len(known) < DOWN_SERVICES_COUNT_MAX:
                 known[key] = now_ms

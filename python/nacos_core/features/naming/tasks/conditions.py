@@ -11,12 +11,10 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import Topic
 from nacos_core.domain.naming.model import Instance
-from nacos_core.domain.releases import CONDITIONS_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
 from nacos_core.features.naming.topics import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.naming import State
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Host
@@ -117,11 +115,6 @@ async def assess_services(context: Context, is_wanted: Callable[[Key], bool]) ->
     return assessment
 
 
-def stores_conditions(context: Context) -> bool:
-    """Return whether the version of the cluster allows that."""
-    return context.state[VersionState].allows(CONDITIONS_VERSION, context.cluster.founding_version)
-
-
 async def watch_conditions(host: Host) -> None:
     """On the leader, store what two looks in a row have found: events and instances arrive by different ways."""
     context, pause_seconds = host.context, LOOK_SECONDS
@@ -129,7 +122,7 @@ async def watch_conditions(host: Host) -> None:
     await context.cluster.wait_resumed()
     while True:
         await trio.sleep(pause_seconds)
-        if not (host.raft.replica.is_leader and context.standing.is_current and stores_conditions(context)):
+        if not (host.raft.replica.is_leader and context.standing.is_current):
             before = {}
             continue
         started_at = trio.current_time()
