@@ -105,3 +105,5 @@ SECRET_NOTES_VERSION: Final = 7
 # 0.8.0
 DIFFERENCES_VERSION: Final = 8
 """Log, snapshots: a webhook can be set up for differences. Earlier leaders send them to every webhook."""
+REVISIONS_VERSION: Final = 8
+"""Log: the revision that a publication expects is checked again when it is applied."""

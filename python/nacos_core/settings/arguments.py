@@ -112,7 +112,7 @@ class _Shared(TypedDict, total=False):
     list_max_bytes: int | None
     """Largest instance list that gRPC clients get."""
     health_check_networks: str | Sequence[str] | None
-    """Networks in which persistent instances are checked, or any; list loopback, too."""
+    """Networks in which persistent instances are checked, or any, or none."""
     console_url: str | None
     """Address of this node in browsers, for --oidc-issuer and the links of webhooks."""
     group_roles: str | Sequence[str] | None

@@ -416,10 +416,11 @@ class Settings:
         "",
         parsers.parse_network_list,
         "LIST",
-        "networks in which persistent instances are checked, or any; list loopback, too",
+        "networks in which persistent instances are checked, or any, or none",
+        shown="private ones, or loopback",
         is_list=True,
-        more="CIDR, separated by commas. Link-local addresses must be listed as well. MySQL checks need "
-        "`nacos-core[mysql]`. MCP servers in these networks may be asked for their tools, and "
+        more="CIDR, separated by commas; see [health-checks.md](health-checks.md). MySQL checks need "
+        "`nacos-core[mysql]`. MCP servers in listed networks may be asked for their tools, and "
         "[rollouts](rollouts.md#outside-checks) read health paths in them",
     )
 

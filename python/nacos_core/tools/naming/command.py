@@ -20,7 +20,7 @@ from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, 
 from nacos_core.tools.shared.writing import consent_option
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from nacos_core import BlockingClient, Instance, Service
     from nacos_core.client import ServiceName
@@ -117,7 +117,12 @@ def list_services(
         except ClientError as error:
             lack = "disabled instances are missing, and a protection threshold may hide unhealthy ones"
             out.note(f"{lack}, because the admin API failed: {error}")
-    _print_service(out, found)
+    unchecked = set[tuple[str, int, str]]()
+    if not found.is_stale and any(not each.ephemeral for each in found.hosts):
+        with suppress(ClientError):  # an older server, or a user of the client API
+            named = client.naming.unchecked(service, group=group).instances
+            unchecked = {(it.ip, it.port, it.cluster_name) for it in named}
+    _print_service(out, found, unchecked)
     if not exists:
         require_namespace(client)
         raise nacos_core.NotFound(f"there is no service {service} in group {group} of namespace {client.namespace}")
@@ -215,7 +220,7 @@ def _is_unreachable(instance: Instance) -> bool:
     return bool(getattr(instance, "unreachable", False))
 
 
-def _print_service(out: Printer, service: Service) -> None:
+def _print_service(out: Printer, service: Service, unchecked: Collection[tuple[str, int, str]] = ()) -> None:
     _warn_if_stale(out, service)
     hosts = sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster))
     sites = [getattr(each, "site", "") for each in hosts]
@@ -223,6 +228,7 @@ def _print_service(out: Printer, service: Service) -> None:
     for each, site in zip(hosts, sites, strict=True):
         *first, metadata = _row(each)
         state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
+        state = state or ("unchecked" if (each.ip, each.port, each.cluster) in unchecked else "")
         # Scripts split rows at spaces, so the state must never take the place of empty metadata.
         rows.append((*first, *[site or "-"] * has_sites, metadata or ("-" if state else ""), state))
     out.result(service)

@@ -262,7 +262,7 @@ def test_prune_works_in_a_generated_folder_and_after_a_negation(
 
 def test_export_does_not_prune_a_file_that_git_ignores(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({".gitignore": "keys.*", "configs/keys.properties": "key=1", "configs/gone.txt": "gone"})
-    assert (folder.run("export", "--prune"), "Git ignores its file" in folder.errors) == (0, True)
+    assert (folder.run("export", "--reveal", "--prune"), "Git ignores its file" in folder.errors) == (0, True)
     assert sorted(os.listdir(folder.path / "configs")) == [".metadata.yml", "a.yaml", "keys.properties", "pay"]
 
 
@@ -309,7 +309,7 @@ def test_link_checked_out_as_a_file_is_refused(server: nacos_core.testing.Server
 
 def test_wrong_root_or_group_is_refused(server: nacos_core.testing.Server, folder: Folder) -> None:
     before = read_all(server.url)
-    assert (folder.run("export"), folder.run("plan", "--exit-code", "--group", "Pay")) == (0, 2)
+    assert (folder.run("export", "--reveal"), folder.run("plan", "--exit-code", "--group", "Pay")) == (0, 2)
     folder.path /= "namespaces/other"
     assert (folder.run("apply", "--prune", "--yes"), "--namespace other" in folder.errors) == (2, True)
     assert (folder.run("export", "--prune"), read_all(server.url)) == (2, before)
@@ -331,7 +331,7 @@ def test_links_stay_within_the_repository(server: nacos_core.testing.Server, fol
 
 @pytest.mark.thorough
 def test_prune_keeps_the_ai_registry(server: nacos_core.testing.Server, folder: Folder) -> None:
-    assert folder.run("export") == 0
+    assert folder.run("export", "--reveal") == 0
     server.config.publish("1-1.0-mcp-server.json", "{}", group="mcp-server")
     assert folder.run("plan", "--prune", "--exit-code") == 0
     assert folder.run("plan", "--prune", "--exit-code", "--group", "mcp-server") == 5
@@ -402,7 +402,10 @@ def test_export_has_no_differences_and_copies_everything(server: nacos_core.test
 @pytest.mark.thorough
 def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/DEFAULT_GROUP/a.yaml": "port: 0", "configs/local.txt": "local", "README.md": "text"})
-    assert (folder.run("export", "--namespace", "public"), "local.txt is only in the folder" in folder.errors) == (
+    assert (
+        folder.run("export", "--reveal", "--namespace", "public"),
+        "local.txt is only in the folder" in folder.errors,
+    ) == (
         0,
         True,
     )

@@ -70,7 +70,7 @@ def test_scheduled_keys_all_take_effect_beside_a_direct_one(site: Site, minutes:
     ids = [id_of(change(site.ann, {key: "2"}, **site.at(at))) for key, at in zip("xy", minutes, strict=True)]
     done(change(site.bob, {"z": "2"}))
     assert not any(map(site.is_stale, ids))
-    assert " z: 2" in site.ann.show(ids[0])["changes"][0]["difference"]
+    assert site.ann.show(ids[0])["changes"][0]["difference"].endswith("@@\n-x: 1\n+x: 2\n")
     site.skip(21)
     assert site.ann.content() == render(2, 2, 2)
 

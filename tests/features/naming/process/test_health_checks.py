@@ -144,6 +144,7 @@ def test_node_on_loopback_checks_loopback_and_names_the_rest(tmp_path: Path) -> 
         status = commands.run("status")
         assert status.code == 1
         assert re.search(r"far +public +10.0.0.7:80 +a node on loopback checks only loopback addresses", status.out)
+        assert ["unchecked" in commands.ok("naming", "list", name) for name in ("far", "checked")] == [True, False]
 
 
 @pytest.mark.external

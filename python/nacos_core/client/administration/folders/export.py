@@ -208,9 +208,8 @@ def _read_target(root: Path) -> SeedFolder:
 
 async def _list_namespaces(server: AnyServer) -> list[str]:
     found = {each.id for each in await server.namespaces(is_brief=True)}
-    if await server.count_unlisted():  # clients can publish to namespaces that nobody has created
-        async for items in server.pages("/nacos/v3/console/cs/config/search", {"namespaceId": "*"}):
-            found.update(each["namespaceId"] for each in items)
+    if await server.count_unlisted():
+        found |= await server.list_used_namespaces()
     return sorted(found)
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core._core import HttpRequest
 from nacos_core.common.objections import is_confirmed
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.domain.releases import REVISIONS_VERSION
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig
@@ -15,6 +16,7 @@ from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.review.bases import Base, check_rollouts, list_bases
 from nacos_core.features.review.commands.guarded import Guarded
 from nacos_core.features.review.merging import check_conditions
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
@@ -50,7 +52,7 @@ class BaseGuard:
     """A step of the stage ``protections``. The gate checks the writes that are stored for later."""
 
     def __init__(self, context: "Context") -> None:
-        self._state, self._background = context.state, context.background
+        self._state, self._background, self._cluster = context.state, context.background, context.cluster
 
     def check(self, write: "Write") -> bool:
         """Raise ``CommandRefused`` if a computed write would abort a rollout, and let the members check that again."""
@@ -63,8 +65,16 @@ class BaseGuard:
                 if has_existed and command.cas_md5 not in ("", NO_CONTENT_MD5):
                     write.seen_md5 = command.cas_md5
             seen = () if write.seen_md5 is None else (Base(keys[0], write.seen_md5),)
-            write.guard = partial(Guarded, computed_keys=keys, seen=seen)
+            write.guard = partial(Guarded, computed_keys=keys, seen=seen, revision=self._find_revision(write))
         return True
+
+    def _find_revision(self, write: "Write") -> str:
+        """Return the parameter of a publication. Its handler cannot see the writes on their way to the log."""
+        if not (isinstance(write.request, HttpRequest) and isinstance(write.command.unwrap(), PublishConfig)):
+            return ""
+        versions = self._state[VersionState]
+        is_known = versions.is_common(REVISIONS_VERSION, self._cluster.founding_version, versions.recorded.values())
+        return write.request.parameters.get("revision", "") if is_known else ""
 
     async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
         """See ``Step.check_all``."""

@@ -3,9 +3,10 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import GUARDS_VERSION
+from nacos_core.domain.releases import GUARDS_VERSION, REVISIONS_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.commands import PartOf
+from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.review.bases import Base, check_computed
 from nacos_core.features.review.commands.protections import Permit
@@ -28,6 +29,11 @@ class Guarded(Command, frozen=True, tag="change.guarded"):
     computed_keys: tuple[Key, ...]
     seen: tuple[Base, ...]
     """The formal contents that must still be there. The MD5 of a publication also suits a removed one."""
+    revision: str = ""
+    """The revision that the first computed configuration must still have. An MD5 says nothing of its attributes."""
+
+    def needed_version(self) -> int:
+        return REVISIONS_VERSION if self.revision else self.min_version
 
     def parts(self, state: "StateMachine") -> Parts:
         return (self._decode(state),)
@@ -48,6 +54,8 @@ class Guarded(Command, frozen=True, tag="change.guarded"):
             if any(state.hub.configs.md5(*each.key) != each.md5 for each in self.seen):
                 if isinstance(write, PromoteGray):
                     raise CommandRefused(PROMOTION_UNDOES)
+                return Refusal("cas")
+            if self.revision and revision_of(state.hub.configs.get(*self.computed_keys[0])) != self.revision:
                 return Refusal("cas")
             check_computed(state, [write], self.computed_keys)
         return state.apply_command(command, index, now_ms)
