@@ -176,6 +176,12 @@ def test_access_is_that_of_nacos(start: Start, given: Given, auth: object) -> No
     assert start({**ALONE, **OPEN, **given})[0].auth == auth
 
 
+def test_contradicting_switches_are_refused(start: Start) -> None:
+    with pytest.raises(SettingsError, match="NACOS_CORE_AUTH=off contradicts"):
+        start({"NACOS_AUTH_ENABLE": "true", "NACOS_CORE_AUTH": "off", "NACOS_CORE_INSECURE": "on"})
+    assert start({"NACOS_CONSOLE_PORT": "8080", "NACOS_CORE_AUTH": "console"})[0].auth == "console"
+
+
 def test_variable_of_nacos_does_not_weaken_the_settings_file(start: Start) -> None:
     given: Given = {"etc/node.toml": 'auth = "on"', "NACOS_AUTH_ADMIN_ENABLE": "true"}
     chosen, _ = start(given, "--config", "etc/node.toml")

@@ -111,7 +111,7 @@ def translate(
     asked = translate_authentication(sources, own, notes, may_open=may_open)
     if given and asked != "on" and not (may_open or is_pod or "AUTH" in own):
         raise SettingsError(f"{', '.join(sorted(given))}: {_UNDECIDED}")
-    if asked == "console" and not (may_open or is_pod):
+    if asked == "console" and not (may_open or is_pod or ENVIRONMENT_PREFIX + "AUTH" in environment):
         notes.append("applications must log in as well, unless NACOS_AUTH_ENABLE=false is set")
         asked = "on"
     if asked is not None or not is_pod:
@@ -242,7 +242,10 @@ def _translate_access(
     strength, own_strength = _STRENGTHS.get(asked or "", 0), _STRENGTHS.get(own.get("AUTH", "").lower(), 0)
     if ENVIRONMENT_PREFIX + "AUTH" in environment:
         if strength > own_strength:
-            notes.append(f"NACOS_CORE_AUTH={own['AUTH']} overrides settings for Nacos that ask for more authentication")
+            raise SettingsError(
+                f"NACOS_CORE_AUTH={own['AUTH']} contradicts settings for Nacos that ask for more authentication: "
+                "remove one of them"
+            )
         return {}
     if asked is not None and own_strength >= max(strength, 1):  # a variable would override the settings file
         asked = own["AUTH"].lower() if own_strength == 1 else "on"

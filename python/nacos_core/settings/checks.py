@@ -29,6 +29,7 @@ def check(settings: Settings, addresses: list[str]) -> None:
     if settings.tls_cert is None and settings.tls_client_ca is not None:
         raise SettingsError("--tls-client-ca has no effect without --tls-cert and --tls-key")
     _check_external(settings)
+    _check_key_file(settings)
     if settings.admin_password and len(settings.admin_password) < settings.password_min_length:
         raise SettingsError(
             f"NACOS_CORE_ADMIN_PASSWORD is shorter than --password-min-length {settings.password_min_length}"
@@ -43,6 +44,17 @@ def check(settings: Settings, addresses: list[str]) -> None:
             f"--heartbeat-ms {settings.heartbeat_ms} must be at most half of --election-timeout-ms "
             f"{settings.election_timeout_ms}, so that one lost heartbeat does not start an election"
         )
+
+
+def _check_key_file(settings: Settings) -> None:
+    """Raise ``SettingsError`` if the key of the encryption lies beside the data that it protects."""
+    file = settings.data_key_file
+    for folder in filter(None, (settings.data, settings.backup_folder)):
+        if file is not None and file.resolve().is_relative_to(folder.resolve()):
+            raise SettingsError(
+                f"the key file {file} is inside {folder}, so anybody with a copy of that folder could read the data: "
+                "move the file, and name its new place with --data-key-file"
+            )
 
 
 def _check_external(settings: Settings) -> None:

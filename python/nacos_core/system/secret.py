@@ -68,8 +68,17 @@ def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
         raise SettingsError(f"cannot read the cluster secret from {file}: {error.strerror}") from None
     secret = parse_secret(data, str(file), warn)
     if exposure := describe_exposure(file, _READABLE_BY_OTHERS):
-        warn(f"others can read the cluster secret in {file} {exposure}")
+        text = f"others can read the cluster secret in {file} {exposure}"
+        if _is_public(file):  # the secret lets anybody join the cluster, and so read all its data
+            raise SettingsError(text)
+        warn(text)
     return secret
+
+
+def _is_public(file: Path) -> bool:
+    """Return whether every user of this machine can read a file. A container hides who can reach a mounted one."""
+    is_reachable = all(each.stat().st_mode & stat.S_IXOTH for each in file.resolve().parents)
+    return is_reachable and bool(file.stat().st_mode & stat.S_IROTH) and not PLATFORM.is_mounted_read_only(file)
 
 
 def describe_exposure(file: Path, forbidden_bits: int) -> str:

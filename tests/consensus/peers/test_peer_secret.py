@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import tempfile
+from pathlib import Path
 
 import pytest
 
@@ -10,9 +11,6 @@ from nacos_core.consensus.membership.settings import check_secret
 from nacos_core.consensus.peers.addresses import parse_members
 from nacos_core.errors import SettingsError
 from nacos_core.system.secret import SECRET_VARIABLE, load_secret, parse_secret
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 SECRET = b"sixteen letters!"
 
@@ -39,6 +37,16 @@ def test_readable_secret_file_causes_a_warning(mode: int, tmp_path: Path) -> Non
     assert len(warnings) == 1
     assert f"others can read the cluster secret in {file} (mode {mode:o})" in warnings[0]
     assert SECRET.decode() not in warnings[0]
+
+
+def test_secret_file_that_everybody_can_read_is_refused() -> None:
+    with tempfile.NamedTemporaryFile(dir="/tmp") as opened:
+        file = Path(opened.name)
+        file.write_bytes(SECRET)
+        assert load_secret(file, {}, pytest.fail) == SECRET
+        file.chmod(0o644)
+        with pytest.raises(SettingsError, match="chmod 600"):
+            load_secret(file, {}, pytest.fail)
 
 
 def test_missing_secret_file_is_an_error(tmp_path: Path) -> None:

@@ -97,3 +97,9 @@ async def test_repaired_member_stores_no_plain_text(tmp_path: Path) -> None:
         await wait_encrypted(member)
         (snapshot,) = member._storage.place.glob("log/snapshot*")
         assert (member.config.get("a").text, b"hunter2" in snapshot.read_bytes()) == ("hunter2", False)
+
+
+def test_key_file_inside_the_data_folder_is_refused(tmp_path: Path) -> None:
+    opening = nacos_core.open_node(data=tmp_path, data_key_file=tmp_path / "keys" / "data.key")
+    with pytest.raises(nacos_core.SettingsError, match="is inside"), opening:
+        pass

@@ -179,6 +179,3 @@ class Encryption:
         file = self._keyring.file
         if exposure := describe_exposure(file, stat.S_IROTH):
             _logger.warning("others can read the key file %s %s", file, exposure)
-        for folder in filter(None, (self._host.storage.place, self._host.settings.backup_folder)):
-            if file.resolve().is_relative_to(folder.resolve()):
-                _logger.warning("the key file %s is inside %s, so a copy of that folder can be read", file, folder)
