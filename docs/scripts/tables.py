@@ -90,6 +90,10 @@ NEWER_COMMANDS = {
     "an [overlap](credentials.md) of passwords or signing keys; a password of `nacos` that keeps other logins": (
         "user.rotate user.retire signing-key.rotate signing-key.retire administrator.password"
     ),
+    "the record of runs [without authentication](users.md#data-that-has-run-with-authentication)": (
+        "administrator.prepare authentication.note signing-key.replace"
+    ),
+    "marking the requests of a [removed user](users.md#removed-users)": "user.disown",
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
     "a [history that lasts](history.md) for the retention time": "history.forget",
     "keeping and dismissing the [state of a service](discovery.md#the-state-of-a-service)": (

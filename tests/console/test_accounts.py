@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from typing import TYPE_CHECKING, Any
 
 from playwright.sync_api import expect
@@ -70,6 +71,20 @@ def test_user_is_created_and_gets_a_permission(guarded: NodeProcess, accounts: A
     page.get_by_role("button", name="Take back: read").click()
     expect(granted).to_have_count(0)
     assert permissions(guarded, accounts)[user] == []
+
+
+def test_first_permission_does_not_reuse_a_role(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
+    user = phrases.unique("deploy")
+    accounts.do("POST", "token", name=user, role=user, expires=str(int(time.time() + 3600) * 1000))
+    accounts.do("POST", "user", username=user, password="1")
+    page = open_view("accounts", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    page.get_by_role("link", name=user).click(timeout=PATIENCE_S * 1000)
+    page.get_by_role("button", name="Grant permission").click()
+    page.get_by_role("dialog").get_by_role("button", name="Grant permission").click()
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    found = permissions(guarded, accounts)
+    assert (user in found, found[f"{user}-2"]) == (False, [{"resource": ":*:*", "action": "r"}])
 
 
 def test_user_changes_the_own_password(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:

@@ -39,7 +39,7 @@ PIECES = {
     "switch": "switches",
     "user": (
         "administrator disabled_users ended_sessions old_passwords former_administrator_passwords "
-        "old_signing_key lapsed_signing_keys"
+        "old_signing_key lapsed_signing_keys is_administrator_only_prepared is_signing_key_exposed"
     ),
     "role": "role_networks",
     "enforcement": "enforced_namespaces",

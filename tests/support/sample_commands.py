@@ -11,6 +11,7 @@ from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.access import commands as access
 from nacos_core.features.accounts import commands as accounts
+from nacos_core.features.accounts import exposure
 from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
@@ -181,6 +182,9 @@ def _registry(state: StateMachine) -> Iterator[Command]:
 
 
 def _accounts(state: StateMachine) -> Iterator[Command]:
+    yield exposure.PrepareAdministrator("nacos", "hash", bytes(32))
+    yield exposure.NoteRun(True)
+    yield exposure.ReplaceExposedKey(bytes(range(1, 33)), 2**42)
     yield accounts.SetAdministrator("nacos", "hash", bytes(32))
     yield accounts.CreateUser("ann", "hash")
     yield accounts.SetPassword("ann", "other hash")
@@ -265,6 +269,7 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     yield RejectRequest(reviews.last_id, "bob", 1, "no")
     yield request(publish("g"))
     yield WithdrawRequest(reviews.last_id, "ann", 1, "")
+    yield access.DisownRequests("bob")
     yield ForgetRequests([reviews.last_id])
     yield request(publish("g"))
     after_approval_ms = reviews.get(reviews.last_id).created_ms + 2500

@@ -20,6 +20,7 @@ const CHINESE: Record<string, string> = {
   cluster_replaced: "该集群已被 `cluster recover` 取代，{first} 拥有更新的数据，因此该成员拒绝客户端：请停止它，对它自己的数据目录运行 `nacos-core cluster set-aside`，再用 --join {first} 启动",
   command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
   copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，把该目录移到别处后重新启动",
+  auth_forgotten: "该成员启动时没有 --auth，而它的集群已开启鉴权。它最迟在 10 分钟后拒绝客户端：请用 --auth on 启动它；若用 --auth off，任何人都能读取和修改全部数据",
   copy_paused: "该集群从备份恢复，Webhook、定时变更、分批发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
   data_key: "该成员的密钥文件无法使用，下次启动可能失败：运行 `nacos-core key status` 查看原因",
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",

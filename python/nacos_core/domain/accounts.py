@@ -5,6 +5,9 @@ from typing import Final
 ADMINISTRATOR: Final = "nacos"
 """Name of the administrator."""
 
+PASSWORD_CHARACTERS_MIN: Final = 8
+"""Of a new password. Only the routes of Nacos take shorter ones."""
+
 OVERLAP_SECONDS: Final = 86_400
 """How long an old password holds after a rotation, by default."""
 OVERLAP_SECONDS_MAX: Final = 30 * 86_400

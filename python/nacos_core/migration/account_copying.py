@@ -101,8 +101,9 @@ class AccountCopier:
             self._ledger.agree(item, digest, present.digest_password(user) if earlier == UNTOLD else earlier)
             return
 
-        async def replace() -> None:
-            await accounts.replace_user(self._target, user, found.users[user])
+        async def replace() -> None:  # only a new user takes a hash
+            await accounts.remove(self._target, "users", item.key)
+            await accounts.create_user(self._target, user, "", found.users[user])
             for role in (role for role, each in present.bindings if each == user):
                 await accounts.bind_role(self._target, role, user)
 

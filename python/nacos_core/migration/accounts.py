@@ -9,7 +9,7 @@ from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 _AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
 _PAGE_COUNT: Final = 100
 _SAME_USER: Final = {"keepOwnership": "true"}
-"""The copied AI resources of a user arrive before it does."""
+"""The source decides about roles and owners, and the copied AI resources of a user arrive before it does."""
 
 
 def _path(server: AnyServer, kind: str) -> str:
@@ -48,12 +48,6 @@ async def create_user(server: AnyServer, user: str, password: str, password_hash
     await server.admin.request("POST", _path(server, "user"), form | (_SAME_USER if server.is_own else {}))
 
 
-async def replace_user(server: AnyServer, user: str, password_hash: str) -> None:
-    """Give a user of a nacos-core another hash, which only a new user takes. It loses its roles."""
-    await server.admin.request("DELETE", _path(server, "user"), {"username": user} | _SAME_USER)
-    await create_user(server, user, "", password_hash)
-
-
 async def bind_role(server: AnyServer, role: str, user: str) -> None:
     """Give a user a role."""
     await server.admin.request("POST", _path(server, "role"), {"role": role, "username": user})
@@ -71,8 +65,8 @@ async def remove(server: AnyServer, kind: str, key: tuple[str, ...]) -> None:
     """Remove a user, the role of a user, or a permission. ``kind`` and ``key`` are those of ``Accounts.keys_of``."""
     path = _path(server, kind.removesuffix("s"))
     if kind != "permissions":
-        role = {"role": key[0]} if kind == "roles" else {}
-        await server.admin.request("DELETE", path, role | {"username": key[-1]})
+        more = {"role": key[0]} if kind == "roles" else _SAME_USER if server.is_own else {}
+        await server.admin.request("DELETE", path, more | {"username": key[-1]})
         return
     role_name, resource, action = key
     # Nacos stores the default namespace as it was given, and confirms the removal of the other spelling, too.

@@ -41,9 +41,7 @@ _UNFINISHED: Final = "unfinished"
 _NO_OWNER: Final = ("", "-")
 _NO_REGISTRY: Final = "the target is Nacos, an older version, or runs with --ai off"
 _CHANGED: Final = "the target has another one, which no run left so (--overwrite replaces it)"
-_NO_SCOPE: Final = (
-    "the source does not tell its scope: copy from its database, or give --unknown-scope public or private"
-)
+_NO_SCOPE: Final = "its scope is not known: copy from the database, or give --unknown-scope public or private"
 _NOTES: Final = {
     "review": "versions of AI resources under review become drafts",
     "private": "private AI resources have no configurations for gateways, and grants of Nacos stay behind (`ai grant`)",

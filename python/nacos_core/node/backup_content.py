@@ -86,6 +86,19 @@ class BackupContent:
         """See ``LogTime``."""
         return self._state[LogTime].shift_ms
 
+    @property
+    def is_protected(self) -> bool:
+        """See ``Accounts.is_protected``."""
+        return self._state[Accounts].is_protected
+
+    def list_credentials(self, now_ms: int) -> dict[str, list[str]]:
+        """Return the users that can log in after a restore, and the access tokens that hold."""
+        accounts = self._state[Accounts]
+        return {
+            "users": [each for each in accounts.users() if each not in accounts.disabled],
+            "accessTokens": [each.name for each in accounts.tokens if not each.is_expired(now_ms)],
+        }
+
     def paused(self) -> list[str]:
         """Return the names of everything that a restored copy pauses."""
         return find_paused(self._state)

@@ -70,7 +70,7 @@ def open_node(
     port: int | None = 0,
     host: str = "127.0.0.1",
     data: str | Path | None = None,
-    auth: Auth = False,
+    auth: Auth | None = None,
     insecure: bool = False,
     push_merge_ms: int = 100,
     admin_password: str | None = None,
@@ -85,6 +85,7 @@ def open_node(
     Args:
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
         data: data folder. None creates a temporary one, which is removed at the end.
+        auth: None is off, unless the data has run with authentication: then the node refuses to start.
         data_key_file: encrypts the stored data (docs/reference/encryption.md).
         start_timeout_seconds: raise ``StartError`` after this time. None: wait for the other members without an end.
         settings: any other setting, with its name and value in the TOML file, and ``cluster_secret``.

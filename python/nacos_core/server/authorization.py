@@ -48,7 +48,20 @@ def check(context: "Context", request: "Request", action: Action, kind: Kind, ke
 
 def may(context: "Context", request: "Request", action: Action, kind: Kind, key: Key) -> bool:
     """Return whether the user may do this with everything that ``key`` covers. The report does not learn of it."""
-    return context.authenticator is None or context.hub.access.decide(request.asker, action, kind, key) is None
+    if context.authenticator is None:
+        return True
+    if kind == "config" and action != "w" and is_withheld(context, request, key):
+        return False
+    return context.hub.access.decide(request.asker, action, kind, key) is None
+
+
+def is_withheld(context: "Context", request: "Request", key: Key) -> bool:
+    """Return whether the past of a configuration is hidden from the user, as that of a private AI resource is.
+
+    ``check`` ignores it, because a gateway must learn that such a configuration is gone.
+    """
+    withholds = context.withholders.get(key[1])
+    return withholds is not None and withholds(request, key)
 
 
 def passes(context: "Context", request: "Request", action: Action, kind: Kind, key: Key) -> bool:
@@ -69,6 +82,8 @@ def check_view(context: "Context", request: "Request", key: Key) -> None:
     """Raise ``Denied`` unless ``may_view``. The message names the usual permission, ``r``."""
     if not may_view(context, request, key):
         check(context, request, "r", "config", key)
+        if is_withheld(context, request, key):
+            raise Denied(f"{REFUSED} This configuration belongs to an AI resource that is private or deleted.")
 
 
 def config_reader(context: "Context", request: "Request") -> Callable[[Key], bool]:

@@ -10,6 +10,7 @@ from nacos_core.common.names import REFUSED
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+    from nacos_core.common.names import Key
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.replication.commands import Command
@@ -123,6 +124,8 @@ class Context(msgspec.Struct, kw_only=True):
     auditor: Auditor | None = None
     objects: dict[type, object] = {}
     """The objects that features keep for their handlers, by class."""
+    withholders: "dict[str, Callable[[Request, Key], bool]]" = {}
+    """By group: tells whether the past of a configuration is hidden from a user who has the permission for it."""
     actions_count: int = 0
 
     def name_action(self) -> str:

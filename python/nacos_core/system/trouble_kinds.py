@@ -133,6 +133,10 @@ KINDS: Final = {
             "`nacos-core sync` cannot build, write, check or reload a file, so its program has an old one.",
             "The member's log names the file, and the log of `sync` says why ([details](sync-and-run.md#sync)).",
         ),
+        "auth_forgotten": Kind(
+            "A member runs without `--auth`, but its cluster has authentication. It refuses clients, or soon will.",
+            "Start it with `--auth on` ([details](users.md#data-that-has-run-with-authentication)).",
+        ),
         "enforcement_ignored": Kind(
             "A member runs without authentication, so enforced namespaces are open there.",
             "Start it with `--auth observe` or `--auth on` ([details](access.md#enforced-namespaces)).",

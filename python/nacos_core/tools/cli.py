@@ -234,7 +234,7 @@ def _announce(node: "Node") -> None:
         say(f"DNS {host}:{node.dns_port}, names end with .nacos")
     say(f"console {console}")
     say(f"data folder {data}")
-    say(f"authentication {_AUTHENTICATION[node.settings.auth]}")
+    say(f"authentication {_AUTHENTICATION[node.settings.auth or False]}")
 
 
 def _announce_ready(log_format: str) -> None:

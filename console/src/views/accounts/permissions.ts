@@ -55,3 +55,11 @@ export function resourceOf(namespace: string, group: string, kind: Kind, name: s
 export function permissionsOf(user: User, roles: readonly Role[]): Permission[] {
   return roles.filter((each) => user.roles.includes(each.role)).flatMap((each) => each.permissions);
 }
+
+/** Return a name for the own role of a user. No role has it yet, so the user gets nobody else's rights. */
+export function newRoleFor(username: string, { roles, reservedRoles }: Accounts): string {
+  const taken = new Set(["ROLE_ADMIN", "ROLE_READ_ALL", ...reservedRoles, ...roles.map((each) => each.role)]);
+  let name = username;
+  for (let number = 2; taken.has(name); number++) name = `${username.slice(0, 58)}-${number}`;
+  return name;
+}

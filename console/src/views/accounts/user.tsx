@@ -11,7 +11,7 @@ import { IconButton } from "../../components/icon_button";
 import { useAccountDetails } from "../../components/last_use";
 import { isAdministrator } from "../../session";
 import { GiveRole, Grant, NewPassword } from "./dialogs";
-import { type Accounts, describe, type Permission, type Role, summarize, type User } from "./permissions";
+import { type Accounts, describe, newRoleFor, type Permission, type Role, summarize, type User } from "./permissions";
 import { t } from "./texts";
 
 export default function UserView() {
@@ -130,7 +130,7 @@ function Details({ user, accounts, reload }: DetailsProps) {
             <>
               <p>{t("nothingText", { name: username })}</p>
               <div class="choices">
-                <ActionButton text={t("grant")} kind="primary" onClick={() => grant(username)} />
+                <ActionButton text={t("grant")} kind="primary" onClick={() => grant(newRoleFor(username, accounts))} />
                 <ActionButton text={t("giveRole")} onClick={giveRole} />
               </div>
             </>

@@ -6,6 +6,7 @@ from typing import Final, Literal
 import anyio
 
 from nacos_core.client.administration.remote import Remote, to_ms
+from nacos_core.client.answers import decode
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.results.access import AccessReport, HardeningStep, LoginReport, Overlap
 from nacos_core.results.accounts import AccountDetails
@@ -13,6 +14,14 @@ from nacos_core.results.accounts import AccountDetails
 _PATH: Final = "/nacos/v3/auth/access"
 _POLL_SECONDS: Final = 1.0
 NO_OVERLAPS: Final = "this server keeps no old passwords or keys: it is Nacos, or an older version"
+
+
+async def send_revocation(remote: Remote, method: str, path: str, /, **fields: object) -> object:
+    """Take access away, and warn of the members that may still give it. Return the data of the response."""
+    remote = remote.on({})
+    data = await remote.send(method, path, **fields)
+    remote.conclude(None)
+    return data
 
 
 class Access:
@@ -63,11 +72,14 @@ class Access:
 
     async def rotate_key(self, *, now: bool = False) -> Overlap:
         """Sign tokens with a new key. The old one holds until its tokens have expired; ``now`` ends all logins."""
-        return await self._remote.lacking(NO_OVERLAPS).post("/nacos/v3/auth/signing-key/rotate", Overlap, now=now)
+        remote = self._remote.lacking(NO_OVERLAPS)
+        return decode(await send_revocation(remote, "POST", "/nacos/v3/auth/signing-key/rotate", now=now), Overlap)
 
     async def retire_key(self) -> bool:
         """End the old signing key and its logins. Return whether there was one."""
-        return await self._remote.lacking(NO_OVERLAPS).post("/nacos/v3/auth/signing-key/retire", bool)
+        return bool(
+            await send_revocation(self._remote.lacking(NO_OVERLAPS), "POST", "/nacos/v3/auth/signing-key/retire")
+        )
 
     async def hardening(self) -> list[HardeningStep]:
         """Return the steps to harden a site, as ``doctor --security`` shows them."""

@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.administration import duplicates
-from nacos_core.client.administration.access import NO_OVERLAPS
+from nacos_core.client.administration.access import NO_OVERLAPS, send_revocation
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
@@ -71,13 +71,13 @@ class Users:
         """Remove a user, and close its connections."""
         if all(each.username != name for each in await _load(self._remote, "user", _Named, username=name)):
             raise NotFound(f"there is no user {name}")
-        await self._remote.send("DELETE", f"{_PATH}/user", username=name)
+        await send_revocation(self._remote, "DELETE", f"{_PATH}/user", username=name)
         for each in await _load(self._remote, "role", _Named, username=name):  # Nacos keeps them for a later namesake
             await self._remote.send("DELETE", f"{_PATH}/role", role=each.role, username=name)
 
     async def disable(self, name: str) -> None:
         """Refuse the logins and tokens of a user, and close its connections. One administrator must remain."""
-        await self._remote.lacking(_NO_RESTRICTIONS).send("POST", f"{_PATH}/user/disable", username=name)
+        await send_revocation(self._remote.lacking(_NO_RESTRICTIONS), "POST", f"{_PATH}/user/disable", username=name)
 
     async def enable(self, name: str) -> None:
         """Accept a disabled user again."""
@@ -91,7 +91,9 @@ class Users:
 
     async def retire(self, name: str) -> bool:
         """End the old password of a user and its logins. Return whether there was one."""
-        return await self._remote.lacking(NO_OVERLAPS).post(f"{_PATH}/user/retire", bool, username=name)
+        return bool(
+            await send_revocation(self._remote.lacking(NO_OVERLAPS), "POST", f"{_PATH}/user/retire", username=name)
+        )
 
     async def set_password(self, name: str, password: str) -> None:
         """Change the password of a user. The old one and its logins end at once; warnings name their clients."""
@@ -131,12 +133,16 @@ class Roles:
         """Take a role from a user."""
         if not await _load(self._remote, "role", _Named, role=role, username=user):
             raise NotFound(f"{user} does not have the role {role}")
-        await self._remote.send("DELETE", f"{_PATH}/role", role=role, username=user)
+        await send_revocation(self._remote, "DELETE", f"{_PATH}/role", role=role, username=user)
 
     async def limit(self, role: str, *networks: str) -> None:
         """Let the permissions of a role hold only in these networks, such as ``10.0.0.0/8``. ``any`` ends the limit."""
-        await self._remote.lacking(_NO_RESTRICTIONS).send(
-            "PUT", f"{_PATH}/role/networks", role=role, networks=",".join(networks)
+        await send_revocation(
+            self._remote.lacking(_NO_RESTRICTIONS),
+            "PUT",
+            f"{_PATH}/role/networks",
+            role=role,
+            networks=",".join(networks),
         )
 
     async def remove(self, role: str) -> None:
@@ -144,7 +150,7 @@ class Roles:
         load_permissions = partial(_load, self._remote, "permission", Permission, role=role)
         if not await _load(self._remote, "role", _Named, role=role) and not await load_permissions():
             raise NotFound(f"there is no role {role}")
-        await self._remote.send("DELETE", f"{_PATH}/role", role=role)
+        await send_revocation(self._remote, "DELETE", f"{_PATH}/role", role=role)
         for each in await load_permissions():  # Nacos keeps them, and a later role of this name would have them
             await self._remote.send("DELETE", f"{_PATH}/permission", **msgspec.structs.asdict(each))
 
@@ -167,7 +173,9 @@ class Permissions:
         """Take exactly this permission from a role."""
         if Permission(role, resource, action) not in [each async for each in self.list(role)]:
             raise NotFound(f"{role} does not have exactly {action} on {resource}")
-        await self._remote.send("DELETE", f"{_PATH}/permission", role=role, resource=resource, action=action)
+        await send_revocation(
+            self._remote, "DELETE", f"{_PATH}/permission", role=role, resource=resource, action=action
+        )
 
 
 class Tokens:
@@ -190,7 +198,7 @@ class Tokens:
         """Remove a token, and close its connections."""
         if name not in [each.name async for each in self.list()]:
             raise NotFound(f"there is no token {name}")
-        await self._remote.send("DELETE", f"{_PATH}/token", name=name)
+        await send_revocation(self._remote, "DELETE", f"{_PATH}/token", name=name)
 
 
 class BlockingUsers(FoundPart[Users]):

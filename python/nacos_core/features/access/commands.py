@@ -1,9 +1,11 @@
-"""Commands of the log that enforce and release a namespace."""
+"""Commands of the log that enforce and release a namespace, and that follow the removal of a user."""
 
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.access.state import Enforcement
+from nacos_core.features.review.commands.shared import REQUESTS
+from nacos_core.features.review.state import Reviews
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 
 if TYPE_CHECKING:
@@ -42,4 +44,20 @@ class ReleaseNamespace(_OfNamespace, frozen=True, tag="access.release"):
         return None
 
 
-COMMANDS: Final = (EnforceNamespace, ReleaseNamespace)
+class DisownRequests(Command, frozen=True, tag="user.disown"):
+    """Give a removed user a name in all requests that no user can have."""
+
+    need = "nothing"
+    min_version = 8
+
+    user: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (REQUESTS,)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Reviews].rename_user(self.user, f"{self.user} (removed)")
+        return None
+
+
+COMMANDS: Final = (EnforceNamespace, ReleaseNamespace, DisownRequests)

@@ -44,11 +44,16 @@ class AccessToken(msgspec.Struct, frozen=True, array_like=True):
     @property
     def user(self) -> str:
         """The user name of its requests, in messages and in the history."""
-        return _USER_PREFIX + self.name
+        return name_user(self.name)
 
     def is_expired(self, now_ms: int) -> bool:
         """Return whether its end has passed."""
         return self.expires_ms <= now_ms
+
+
+def name_user(name: str) -> str:
+    """Return ``AccessToken.user`` for the name of a token."""
+    return _USER_PREFIX + name
 
 
 def create_secret(random_bytes: Callable[[int], bytes]) -> str:

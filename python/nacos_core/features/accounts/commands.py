@@ -12,6 +12,7 @@ from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of, md5
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -127,6 +128,7 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
 
     need = "nothing"
     min_version = OVERLAP_VERSION
+    best_version = 8
     shown_tag = "administrator.set"
 
     password_hash: str
@@ -134,9 +136,14 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
     """Refuse the command unless the present password has this fingerprint."""
     spare_key: bytes
     """Older members can end these logins only with a new key, and a revocation must not wait for an upgrade."""
+    is_final: bool = False
+    """A person has ordered the change, so no setting of a member may undo it."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state[Accounts].replace_password(self.user, self.password_hash, self.replaced)
+        is_new = state[VersionState].used >= self.best_version
+        state[Accounts].replace_password(
+            self.user, self.password_hash, self.replaced, is_final=self.is_final and is_new, keeps_all=is_new
+        )
         return None
 
     def for_older_members(self) -> SetAdministrator:
@@ -148,6 +155,7 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
 
     need = "nothing"
     min_version = OVERLAP_VERSION
+    best_version = 8
 
     password_hash: str
     replaced: str
@@ -155,7 +163,10 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     until_ms: int
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        state[Accounts].replace_password(self.user, self.password_hash, self.replaced, self.until_ms)
+        keeps_all = state[VersionState].used >= self.best_version
+        state[Accounts].replace_password(
+            self.user, self.password_hash, self.replaced, self.until_ms, keeps_all=keeps_all
+        )
         return None
 
     def describe(self) -> tuple[str, str]:

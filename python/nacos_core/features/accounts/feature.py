@@ -1,15 +1,24 @@
 """Users, roles, permissions, access tokens, and all ways to sign in."""
 
-import logging
 from collections.abc import Iterator
 from functools import cache, partial
 from typing import Final
 
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.domain.releases import OVERLAP_VERSION
-from nacos_core.features.accounts import commands
-from nacos_core.features.accounts.api import access_tokens, console, details, login, oidc, roles, rotation, users
-from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC
+from nacos_core.features.accounts import commands, exposure
+from nacos_core.features.accounts.api import (
+    access_tokens,
+    console,
+    details,
+    login,
+    oidc,
+    revocations,
+    roles,
+    rotation,
+    users,
+)
+from nacos_core.features.accounts.login_report import FORMER_TOPIC, LOGINS_TOPIC, SETTING_TOPIC
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts
@@ -19,13 +28,12 @@ from nacos_core.features.accounts.tasks.client_logins import list_own_logins
 from nacos_core.features.accounts.tasks.hash_renewal import choose_hash, has_version
 from nacos_core.features.accounts.tasks.last_use import keep_last_uses
 from nacos_core.features.accounts.tasks.overlap_ends import end_overlaps
+from nacos_core.features.accounts.tasks.protection import AUTHENTICATION_TOPIC, Protection
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
 from nacos_core.server.writes import Step
 from nacos_core.system.services import SerialRunner
-
-_logger = logging.getLogger(__name__)
 
 
 def _make_authenticator(basis: Basis) -> Guard | None:
@@ -48,7 +56,7 @@ def _open(host: Host) -> None:
             accounts=accounts,
             proposer=host.proposer,
             raft=host.raft,
-            ask_members=partial(host.context.cluster_query.ask_all, SETTING_TOPIC),
+            ask_members=partial(host.context.cluster_query.ask_all, FORMER_TOPIC),
             note_change=partial(_note_new_setting, host.context),
             choose_hash=choose,
             random_bytes=host.random_bytes,
@@ -56,6 +64,10 @@ def _open(host: Host) -> None:
         )
     )
     host.context.cluster_query.answer(SETTING_TOPIC, password.differs)
+    host.context.cluster_query.answer(FORMER_TOPIC, password.has_former)
+    host.context.cluster_query.answer(revocations.APPLIED_TOPIC, partial(revocations.tell_applied, host))
+    host.context.cluster_query.answer(AUTHENTICATION_TOPIC, lambda _: bool(host.settings.auth))
+    host.context.standing.sources.append(host.keep(Protection(host)).list_troubles)
 
 
 def _note_new_setting(context: Context) -> None:
@@ -64,20 +76,18 @@ def _note_new_setting(context: Context) -> None:
 
 
 async def _start(host: Host) -> None:
+    await host.context.own(Protection).check()
     if host.settings.auth:
         await host.context.own(AdministratorPassword).start(host.tasks("administrator", restarts=True))
         host.keep_running("last use", partial(keep_last_uses, host))
         host.keep_running("overlaps", partial(end_overlaps, host))
+    await host.context.own(Protection).start()
 
 
 def _steps(host: Host) -> Iterator[Step]:
     if host.settings.auth:
         yield Step("receipt", None, warn=partial(rotation.warn_of_cut_off, host.context))
-
-
-def _warn_if_open(context: Context) -> None:
-    if not context.settings.auth and context.state[Accounts].users():
-        _logger.warning("the data has users, but authentication is off, so all requests are allowed: use --auth on")
+        yield Step("receipt", None, warn=partial(revocations.warn_of_unreached, host))
 
 
 def _metrics(context: Context) -> Iterator[Family]:
@@ -88,12 +98,11 @@ def _metrics(context: Context) -> Iterator[Family]:
 
 FEATURE: Final = Feature(
     state=[lambda state: Accounts(state.hub), lambda state: EndedSessions(state.hub)],
-    commands=commands.COMMANDS,
+    commands=(*commands.COMMANDS, *exposure.COMMANDS),
     endpoints=[login, console, users, roles, access_tokens, details, rotation, oidc],
     authenticator=_make_authenticator,
     open=_open,
     steps=_steps,
     start=_start,
-    on_ready=_warn_if_open,
     metrics=_metrics,
 )

@@ -69,6 +69,7 @@ class MemberLogins(msgspec.Struct):
 
 LOGINS_TOPIC: Final = json_topic("logins", LoginQuestion, MemberLogins)
 SETTING_TOPIC: Final = json_topic("administrator-setting", str, bool)
+FORMER_TOPIC: Final = json_topic("administrator-former", str, bool)
 """Asks with the fingerprint of the administrator's password whether a member is configured with another one."""
 
 

@@ -10,6 +10,9 @@ from nacos_core.system.clock import timestamp
 
 LAPSED_KEYS_COUNT_MAX: Final = 1000
 FORMER_PASSWORDS_COUNT_MAX: Final = 8
+"""Before cluster version 8. Later versions keep all."""
+SIGNING_MARGIN_MS: Final = 10_000
+"""Members sign with the old key until they have applied the rotation."""
 ENDS_ALL_LOGINS: Final = (
     "until `nacos-core cluster finish-upgrade`, a new password of nacos also ends the logins of all other users"
 )
@@ -36,7 +39,7 @@ class FormerPassword(msgspec.Struct, frozen=True, array_like=True):
 
     password_hash: str
     may_return: bool
-    """False after a rotation by a command, which must outlast the settings of all members."""
+    """False after a change by a command, which must outlast the settings of all members."""
 
 
 class Login(NamedTuple):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.common.names import READER_ROLE
-from nacos_core.domain.accounts import ADMINISTRATOR
+from nacos_core.domain.accounts import ADMINISTRATOR, PASSWORD_CHARACTERS_MIN
 from nacos_core.errors import Overloaded
 from nacos_core.features.accounts import rules
 from nacos_core.features.accounts.access_tokens import create_secret, digest_of
@@ -26,6 +26,7 @@ from nacos_core.features.accounts.commands import (
     SetPassword,
     UnbindRole,
 )
+from nacos_core.features.accounts.exposure import PrepareAdministrator
 from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, hash_password, verify_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
@@ -66,12 +67,13 @@ class AccountService:
         """Return a random password."""
         return base64.urlsafe_b64encode(self._random_bytes(_PASSWORD_BYTES)).decode()
 
-    async def build_create_administrator(self, password: str) -> SetAdministrator:
-        """Build the command that creates the administrator. There must be none yet."""
+    async def build_create_administrator(self, password: str, *, is_open: bool = False) -> SetAdministrator:
+        """Build the command that creates the administrator. ``is_open``: this node has no authentication."""
         if self.known.administrator is not None:
             raise AccountRefused(ADMINISTRATOR_EXISTS)
         rules.check_password(password, self._password_characters_min)
-        return SetAdministrator(ADMINISTRATOR, await self._hash(password), self._create_key(), only_if_none=True)
+        command = PrepareAdministrator if is_open else SetAdministrator
+        return command(ADMINISTRATOR, await self._hash(password), self._create_key(), only_if_none=True)
 
     async def build_create_user(self, user: str, password: str) -> CreateUser:
         """Build the command that creates a user."""
@@ -91,8 +93,8 @@ class AccountService:
         """Build the command with which an administrator sets the password of a user."""
         rules.check_password(password, self._password_characters_min)
         if self.known.is_first_administrator(user):
-            password_hash = await self._hash(password)
-            return SetAdministratorPassword(user, password_hash, self.known.fingerprint(user), self._create_key())
+            password_hash, key = await self._hash(password), self._create_key()
+            return SetAdministratorPassword(user, password_hash, self.known.fingerprint(user), key, is_final=True)
         if self.known.password_hash(user) is None:
             raise AccountRefused(f"user {user} not exist!")
         return SetPassword(user, await self._hash(password))
@@ -104,6 +106,8 @@ class AccountService:
         if present is None:
             raise AccountRefused(f"user {user} not exist!")
         is_present = await self._run_in_thread(verify_password, password, present)
+        if not is_present:
+            rules.check_password(password, PASSWORD_CHARACTERS_MIN)
         return RotatePassword(
             user, present if is_present else await self._hash(password), fingerprint(present), until_ms
         )

@@ -109,6 +109,8 @@ class SavedAccounts(msgspec.Struct):
     old_signing_key: OldKey | None = None
     lapsed_signing_keys: list[str] = []
     former_administrator_passwords: list[FormerPassword] = []
+    is_administrator_only_prepared: bool = False
+    is_signing_key_exposed: bool = False
 
 
 class Accounts:
@@ -133,6 +135,10 @@ class Accounts:
         a subscriber renews its token in time, but may not send the new one for days."""
         self.former_passwords: list[FormerPassword] = []
         """Those of the administrator, the latest last."""
+        self.is_only_prepared = False
+        """The administrator was created without authentication, and no member has run with it since."""
+        self.is_key_exposed = False
+        """A member without authentication, which gives anybody a backup, has had the signing key."""
         self.tokens: Final = AccessTokens(hub)
         """Access tokens. ``add_token`` and ``remove_token`` change them together with their roles."""
         self.external: Final = ExternalUsers(hub)
@@ -145,6 +151,11 @@ class Accounts:
             hub.access.set_role(role, [permission])
 
     # --- queries, sorted by name
+
+    @property
+    def is_protected(self) -> bool:
+        """Whether the data has run with authentication. Each such run sets an administrator, in every version."""
+        return self.administrator is not None and not self.is_only_prepared
 
     def users(self) -> list[str]:
         """Return the names of all users, including the administrator."""
@@ -167,6 +178,10 @@ class Accounts:
     def has_role(self, role: str) -> bool:
         """Return whether a role exists."""
         return role in self._roles
+
+    def is_unheld(self, role: str) -> bool:
+        """Return whether a role exists, but neither a user nor an access token has it."""
+        return role in self._roles and not self._roles[role].users and not self.tokens.has_role(role)
 
     def has_permission(self, permission: Permission) -> bool:
         """Return whether the role has exactly this permission."""
@@ -268,10 +283,23 @@ class Accounts:
         self._review_logins()
         self._sync_user(administrator.user)
 
-    def replace_password(self, user: str, password_hash: str, replaced: str, until_ms: int = 0) -> None:
+    def replace_password(
+        self,
+        user: str,
+        password_hash: str,
+        replaced: str,
+        until_ms: int = 0,
+        *,
+        is_final: bool = False,
+        keeps_all: bool = False,
+    ) -> None:
         """Set the password of any user. The one with the fingerprint ``replaced`` holds until ``until_ms``.
 
         The present hash only moves the end of a running overlap.
+
+        Args:
+            is_final: the settings of the members cannot bring the replaced password of the administrator back.
+            keeps_all: no former password of the administrator is forgotten.
 
         Raises:
             CommandRefused: the user has another password by now, or cannot begin an overlap.
@@ -286,8 +314,8 @@ class Accounts:
         else:
             self._keep_old_password(user, before, until_ms)
             if self.is_first_administrator(user):
-                former = FormerPassword(before, may_return=not until_ms)
-                self.former_passwords = [*self.former_passwords, former][-FORMER_PASSWORDS_COUNT_MAX:]
+                former = [*self.former_passwords, FormerPassword(before, may_return=not (until_ms or is_final))]
+                self.former_passwords = former if keeps_all else former[-FORMER_PASSWORDS_COUNT_MAX:]
             self._store_hash(user, password_hash)
         self._review_logins()
 
@@ -513,6 +541,8 @@ class Accounts:
             self.old_key,
             self._lapsed_keys,
             self.former_passwords,
+            self.is_only_prepared,
+            self.is_key_exposed,
         )
 
     def restore(self, saved: SavedAccounts) -> None:
@@ -552,6 +582,7 @@ class Accounts:
             self._sync_user(user)
         self.old_passwords, self.former_passwords = dict(saved.old_passwords), saved.former_administrator_passwords
         self.old_key, self._lapsed_keys = saved.old_signing_key, saved.lapsed_signing_keys
+        self.is_only_prepared, self.is_key_exposed = saved.is_administrator_only_prepared, saved.is_signing_key_exposed
         if saved.administrator is not None:
             self.administrator = saved.administrator
             self._review_logins()

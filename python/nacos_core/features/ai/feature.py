@@ -1,5 +1,6 @@
 """The AI registry. A node that does not use it loads only its state and its command."""
 
+from functools import partial
 from typing import Final
 
 from nacos_core.domain.ai.rules import VERSIONS_GROUP
@@ -15,11 +16,13 @@ from nacos_core.features.ai.api import (
     tools,
     uploads,
 )
+from nacos_core.features.ai.api.access import withholds_past
 from nacos_core.features.ai.commands import COMMANDS
 from nacos_core.features.ai.index import McpIndex
+from nacos_core.features.ai.ownership import COPY_GROUPS
 from nacos_core.features.ai.state import Resources
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.server.feature import Feature
+from nacos_core.server.feature import Feature, Host
 
 _ABILITIES: Final = {
     "mcp": True,
@@ -37,10 +40,15 @@ def _make_index(state: StateMachine) -> McpIndex:
     return index
 
 
+def _open(host: Host) -> None:
+    host.context.withholders.update(dict.fromkeys(COPY_GROUPS, partial(withholds_past, host.context)))
+
+
 FEATURE: Final = Feature(
     state=[_make_index, lambda state: Resources()],
     commands=COMMANDS,
     endpoints=[capabilities, cards, endpoints, grpc, packages, prompts, resources, servers, tools, uploads],
     abilities=_ABILITIES,
+    open=_open,
     is_served=lambda settings: settings.ai,
 )

@@ -37,12 +37,12 @@ _read_numbers = re.compile(r"([0-9]+\.[0-9]+\.|v)([0-9]+)").fullmatch
 
 def may_read(resource: Resource, actor: Actor) -> bool:
     """Return whether a user who has the permission for a resource also sees it."""
-    return not resource.is_private or actor.reads_all or actor.user == resource.owner or actor.user in resource.grants
+    return resource.scope != "PRIVATE" or actor.reads_all or _is_owner(resource, actor) or actor.user in resource.grants
 
 
 def may_write(kind: Kind, resource: Resource, actor: Actor) -> bool:
     """Return whether a user who has the permission for a resource may also change it."""
-    is_shared = kind.is_shared and not resource.is_private
+    is_shared = kind.is_shared and resource.scope != "PRIVATE"
     return is_shared or _governs(resource, actor) or resource.grants.get(actor.user) == "rw"
 
 
@@ -250,7 +250,12 @@ def set_grant(resource: Resource, actor: Actor, user: str, action: str) -> Resou
 
 
 def _governs(resource: Resource, actor: Actor) -> bool:
-    return actor.is_administrator or resource.owner in ("", actor.user)
+    is_free = not resource.owner and resource.scope != "PRIVATE"
+    return actor.is_administrator or is_free or _is_owner(resource, actor)
+
+
+def _is_owner(resource: Resource, actor: Actor) -> bool:
+    return bool(actor.user) and actor.user == resource.owner
 
 
 def _check_governs(resource: Resource, actor: Actor) -> None:

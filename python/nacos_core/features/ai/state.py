@@ -72,7 +72,7 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def is_private(self) -> bool:
-        """Whether only some users may see it. Without an owner, the scope has no effect."""
+        """Whether it has no configurations for gateways. One without an owner has them until it gets one."""
         return self.scope == "PRIVATE" and bool(self.owner)
 
     @property

@@ -157,7 +157,7 @@ def read_files(side: Version | None) -> NamedFiles:
 def is_visible(edit: Edit, user: str) -> bool:
     """Return whether a user who has the permission for a resource sees it, before or after an edit."""
     return any(
-        side.fields["scope"] != "PRIVATE" or side.fields.get("owner", user) == user or f"grant {user}" in side.fields
+        side.fields["scope"] != "PRIVATE" or side.fields.get("owner") == user or f"grant {user}" in side.fields
         for side in (edit.before, edit.after)
         if side is not None
     )

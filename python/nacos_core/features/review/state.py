@@ -417,6 +417,14 @@ class Reviews:
             if not store.has_joined("rollout"):
                 store.note(state="done" if request.stage == "applied" else request.stage, reason=request.comment)
 
+    def rename_user(self, user: str, name: str) -> None:
+        """Replace a user's name in all requests: as author, as reviewer, and in the rights to AI resources."""
+        for each in list(self._requests.values()):
+            names = {field: name for field in ("author", "reviewer") if getattr(each, field) == user}
+            edits = [_rename_user(it, user, name) if it.resource_kind else it for it in each.edits]
+            self._requests[each.id] = msgspec.structs.replace(each, edits=edits, **names)
+        self._note_change()
+
     def delete(self, id: int) -> None:
         """Delete a request. Its change stays listed only if it was applied."""
         if (request := self._requests.pop(id)).stage != "applied":
@@ -483,6 +491,15 @@ class Reviews:
                 if command.namespace in each.namespaces:
                     self.delete(each.id)
         return outcome
+
+
+def _rename_user(edit: Edit, user: str, name: str) -> Edit:
+    def rename(side: Version) -> Version:
+        fields = {f"grant {name}" if field == f"grant {user}" else field: it for field, it in side.fields.items()}
+        return msgspec.structs.replace(side, fields=fields | ({"owner": name} if fields.get("owner") == user else {}))
+
+    before, after = (None if each is None else rename(each) for each in (edit.before, edit.after))
+    return msgspec.structs.replace(edit, before=before, after=after)
 
 
 def _check_pending(pending: list[Request], author: str) -> int:

@@ -16,6 +16,7 @@ from nacos_core.features.backup.copies import explain_pause
 from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.backup.restoration import check_folder, restore
 from nacos_core.node.backup_content import BackupContent
+from nacos_core.system.clock import system_wall_clock
 from nacos_core.system.data_keys import open_keyring
 from nacos_core.tools.backup.in_place import describe_old, write_folder
 from nacos_core.tools.shared import streams
@@ -57,11 +58,25 @@ def write(out: Printer, content: BackupContent, data: Path, keyring: Keyring | N
             content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True, shift_ms=content.shift_ms
         )
     result = {"data": str(data), "clusterId": id, "backup": content.description, "paused": content.paused()}
+    result["credentials"] = credentials = content.list_credentials(system_wall_clock())
     if folders.old:
         result["old"] = str(folders.old)
         out.text(describe_old(data, folders.old))
     out.result(result, f"{data}: restored as the first member of the new cluster {id}")
     out.text(*explain_pause(content.paused()).splitlines())
+    out.text(*_explain_credentials(credentials))
+    if content.is_protected:
+        out.text("the data has run with authentication: start the node with --auth on")
+
+
+def _explain_credentials(credentials: dict[str, list[str]]) -> list[str]:
+    """Return the lines about the credentials of a backup, some of which may have been revoked since."""
+    found = [
+        f"  {subject}: {', '.join(names)}"
+        for subject, key in (("passwords, logins and rights of", "users"), ("access tokens", "accessTokens"))
+        if (names := credentials[key])
+    ]
+    return found and ["these credentials hold as at the time of the backup; repeat each later revocation:", *found]
 
 
 def inspect(out: Printer, content: BackupContent, only: str | None, pattern: str | None) -> None:

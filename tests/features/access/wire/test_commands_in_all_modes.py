@@ -72,7 +72,7 @@ def test_commands_work_with_a_context(tmp_path, mode, is_console_port):
         "PATH": os.environ["PATH"],
         "HOME": str(tmp_path),
         "EDITOR": shlex.join([sys.executable, "-c", "import sys; open(sys.argv[1], 'w').write('second')"]),
-        "NACOS_CORE_NEW_PASSWORD": "new",
+        "NACOS_CORE_NEW_PASSWORD": "a new password",
     }
     password = {} if mode == "off" else {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     options = () if mode == "off" else ("--auth", mode, "--console-port", str(port))

@@ -65,13 +65,13 @@ def test_proposed_commands_empty_the_report(node, accounts, commands, monkeypatc
     assert list_refused(accounts) == [("cart", "cart", "r", "shop:G:config/a"), ("old", "", "r", "shop:G:config/a")]
     report = commands.run("access", "report")
     assert (report.code, "old at 127.0.0.1 (no valid login) lacks:" in report.out) == (1, True)
-    monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "new")
+    monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "a new password")
     for line in report.out.splitlines():
         if line.startswith("nacos-core "):
             commands.ok(*shlex.split(line)[1:])
     assert [row[0] for row in list_refused(accounts)] == ["old"]
     node.advance(seconds=1)
-    assert read(node, app="old", accessToken=log_in(node.port, "old", "new")).text == "of shop"
+    assert read(node, app="old", accessToken=log_in(node.port, "old", "a new password")).text == "of shop"
     assert commands.run("access", "report").code == 0
 
 
@@ -150,7 +150,6 @@ def test_enforcement_lasts_and_no_other_mode_looks_fine(node, accounts, commands
     assert "--auth observe" in commands.refused("access", "enforce", "dev", "--yes")
     restart(node, "off")
     assert "enforcement_ignored" in call_http(node.port, "GET", "/nacos/v3/console/health/troubles").text
-    assert "the data has users, but authentication is off" in node.errors
 
 
 def test_login_and_lock_of_an_open_node_hold_in_the_next_modes(tmp_path, request):

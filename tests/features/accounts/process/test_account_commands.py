@@ -77,7 +77,7 @@ def test_user_gets_access_by_role_and_permission(tool: Tool) -> None:
 
 @pytest.mark.thorough
 def test_role_removal_for_all_users_deletes_permissions(tool: Tool) -> None:
-    tool.run_ok("user", "add", "bob", *PATIENT, stdin="bobs")
+    tool.run_ok("user", "add", "bob", *PATIENT, stdin="bobs-own")
     tool.run_ok("role", "add", "ops", "bob", *PATIENT)
     tool.run_ok("permission", "add", "ops", "*:*", "rw", *PATIENT)
     for unclear in ([], [""], ["bob", "--all-users"]):

@@ -34,7 +34,7 @@ from support.data_files import read_files
 from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
 from support.node_thread import NodeThread
-from support.patience import PATIENCE_S, wait_until
+from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 
@@ -470,13 +470,6 @@ def test_initial_password_is_random_and_not_stored(start_node: StartNode) -> Non
     private = [node.data, *(path for path in kept if path.suffix == ".key")]
     assert len(private) > 1
     assert not any(path.stat().st_mode & 0o077 for path in private)
-
-
-def test_start_without_authentication_warns_if_the_data_has_users(tmp_path) -> None:
-    with NodeProcess(tmp_path, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}) as node:
-        assert "the data has users" not in node.errors
-    with NodeProcess(tmp_path) as node:
-        wait_until(lambda: "the data has users, but authentication is off" in node.errors)
 
 
 def test_login_always_succeeds_with_authentication_off(start_thread) -> None:

@@ -153,7 +153,7 @@ def test_bad_rotations_are_refused_and_change_nothing(node, commands, monkeypatc
     monkeypatch.delenv("NACOS_CORE_NEW_PASSWORD")
     assert "has this password already" in commands.refused("user", "rotate", "shop", stdin=OLD.encode())
     commands.ok("user", "rotate", "shop", stdin=NEW.encode())
-    assert "user retire shop" in commands.refused("user", "rotate", "shop", stdin=b"third")
+    assert "user retire shop" in commands.refused("user", "rotate", "shop", stdin=b"the third")
     assert [try_login(node, "shop", each).status for each in (OLD, NEW, "third")] == [200, 200, 403]
     commands.ok("signing-key", "rotate")
     assert "signing-key retire" in commands.refused("signing-key", "rotate")

@@ -142,8 +142,7 @@ def test_resource_from_before_logins_can_become_private(tmp_path: Path) -> None:
         accounts = Accounts(node.port)
         ann, bob = (Registry(node.port, "public", accounts.add(user, all="rw")) for user in ("ann", "bob"))
         server_id = bob.do("GET", "mcp", mcpName="secret")["id"]
-        for kind in ("prompt", "mcp"):
-            ann.do("PUT", "resources", resourceType=kind, name="secret", scope="PRIVATE")
+        ann.do("PUT", "resources", resourceType="mcp", name="secret", scope="PRIVATE")
         assert (names(bob), bob.configs()) == ([], {})
         refused = bob.ask("DELETE", "mcp", mcpId=server_id)
         assert (refused.status, "secret" in refused.text) == (403, False)

@@ -2,10 +2,12 @@
 
 from typing import Final
 
-from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.access_tokens import AccessToken, name_user
+from nacos_core.features.accounts.api.leftovers import end_leftovers
 from nacos_core.features.accounts.api.parameters import List, apply
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.accounts.succession import Succession
 from nacos_core.results.accounts import CreatedToken, ListedToken
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
@@ -31,6 +33,8 @@ async def create_token(call: Call, asked: NewToken) -> CreatedToken:
     )
     if (expired := context.state[Accounts].tokens.find_displaced(asked.name, context.wall_clock())) is not None:
         await apply(call, context.own(AccountService).build_remove_token(expired.name), "")
+    if context.state[Accounts].tokens.role_of(name_user(asked.name)) is None:  # otherwise it is a renewal
+        await context.own(Succession).end_ownership(name_user(asked.name))
     await apply(call, command, "")
     return CreatedToken(asked.name, asked.role, asked.expires, secret)
 
@@ -42,7 +46,9 @@ class OneToken(Parameters):
 @endpoint(DELETE(_PATH), access="administrator", response=str)
 async def remove_token(call: Call, asked: OneToken) -> RestResult[str]:
     """Remove an access token and close its connections. This also succeeds if the token does not exist."""
-    return await apply(call, call.context.own(AccountService).build_remove_token(asked.name), "delete token ok!")
+    result = await apply(call, call.context.own(AccountService).build_remove_token(asked.name), "delete token ok!")
+    await end_leftovers(call, name_user(asked.name))
+    return result
 
 
 class ListedTokens(List):

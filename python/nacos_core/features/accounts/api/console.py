@@ -32,11 +32,13 @@ class RoleAccount(msgspec.Struct):
     permissions: list[GrantedPermission]
 
 
-class AccountsOverview(msgspec.Struct):
+class AccountsOverview(msgspec.Struct, rename="camel"):
     """All users and roles, by name."""
 
     users: list[UserAccount]
     roles: list[RoleAccount]
+    reserved_roles: list[str]
+    """The roles of access tokens, of groups, and those with networks. They may have no user and no permission."""
 
 
 @endpoint(GET("/nacos/v3/console/accounts"), access="reader", response=AccountsOverview)
@@ -50,7 +52,9 @@ def get_accounts(call: Call) -> AccountsOverview:
         permissions_of[role]  # it exists without permissions, too
     for each in known.permissions():
         permissions_of[each.role].append(GrantedPermission(each.resource, each.action))
+    of_groups = (role for _, role in call.context.settings.group_roles)
     return AccountsOverview(
         [UserAccount(user, known.is_administrator(user), roles_of[user]) for user in known.users()],
         [RoleAccount(*each) for each in sorted(permissions_of.items())],
+        sorted({*(each.role for each in known.tokens if each.role), *of_groups, *known.role_networks()}),
     )

@@ -19,7 +19,7 @@ from nacos_core.features.accounts.commands import (
     SetPassword,
 )
 from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC, LoginQuestion, Scope, build_report
-from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS
+from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS, SIGNING_MARGIN_MS
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
@@ -34,8 +34,6 @@ from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.receipts import Draft
 
 _PATH: Final = "/nacos/v3/auth"
-_MARGIN_MS: Final = 10_000
-"""Members sign with the old key until they have applied the rotation."""
 
 EXPIRY_TOPIC: Final = json_topic_without_question("latest-expiry", int)
 
@@ -80,7 +78,7 @@ async def rotate_signing_key(call: Call, asked: RotatedKey) -> Overlap:
     context, until_ms = call.context, 0
     if not asked.is_now:
         answers = await context.cluster_query.ask_all(EXPIRY_TOPIC, None)
-        until_ms = max(answers.by_address.values()) + _MARGIN_MS
+        until_ms = max(answers.by_address.values()) + SIGNING_MARGIN_MS
     command = context.own(AccountService).build_rotate_key(until_ms, is_upgraded=context.own(Upgrade).is_finished())
     await context.writes.apply(command, call.request)
     return Overlap("", until_ms or context.wall_clock())

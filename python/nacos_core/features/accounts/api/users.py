@@ -4,22 +4,27 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.domain.accounts import ADMINISTRATOR
+from nacos_core.domain.accounts import ADMINISTRATOR, PASSWORD_CHARACTERS_MIN
 from nacos_core.errors import CommandRefused
+from nacos_core.features.accounts.api.leftovers import end_leftovers
 from nacos_core.features.accounts.api.parameters import OPTIONAL_USER, USER, List, apply
-from nacos_core.features.accounts.rules import AccountRefused
+from nacos_core.features.accounts.rules import AccountRefused, check_password
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
+from nacos_core.features.accounts.succession import Succession
 from nacos_core.server import responses
 from nacos_core.server.authorization import check_user
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, text
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, text
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page, Reply, RestResult
 
 _EXISTS: Final = Reply(200, responses.JSON, responses.failure((409, ADMINISTRATOR_EXISTS)))
 """Nacos sends it with status 200."""
+_KEEPS_OWNERSHIP: Final = flag(
+    "keepOwnership", "For migrations: the name keeps its AI resources, its requests and the role of that name."
+)
 
 
 class Login(msgspec.Struct):
@@ -35,6 +40,12 @@ def _read_secret(_call: Call, password: str | None, password_hash: str | None) -
     return password or "", password_hash or ""
 
 
+def _check_length(call: Call, password: str) -> None:
+    """Refuse a short password of our own tools. Scripts for Nacos use the same routes, and may send any."""
+    if call.request.is_from_tool:
+        check_password(password, max(PASSWORD_CHARACTERS_MIN, call.context.settings.password_min_length))
+
+
 class NewUser(Parameters):
     user: str = USER
     secret: tuple[str, str] = composed(
@@ -42,6 +53,7 @@ class NewUser(Parameters):
         Input("password", "Password of the user."),
         Input("passwordHash", "Instead of the password: its bcrypt hash, as Nacos stores it.", versions=(3,)),
     )
+    keeps_ownership: bool = _KEEPS_OWNERSHIP
 
 
 @endpoint(
@@ -57,7 +69,10 @@ async def create_user(call: Call, asked: NewUser) -> RestResult[str]:
     if password_hash:
         command = accounts.build_import_user(asked.user, password_hash)
     else:
+        _check_length(call, password)
         command = await accounts.build_create_user(asked.user, password)
+    if not asked.keeps_ownership and accounts.known.password_hash(asked.user) is None:
+        await call.context.own(Succession).end_ownership(asked.user)
     return await apply(call, command, "create user ok!")
 
 
@@ -79,7 +94,8 @@ async def create_administrator(call: Call, asked: NewAdministrator) -> Login | R
         return _EXISTS  # the leader of a new cluster is about to create it
     password = asked.password or accounts.generate_password()
     try:
-        await apply(call, await accounts.build_create_administrator(password), "")
+        is_open = call.context.authenticator is None
+        await apply(call, await accounts.build_create_administrator(password, is_open=is_open), "")
     except AccountRefused, CommandRefused:
         if accounts.known.administrator is None:
             raise
@@ -103,6 +119,7 @@ async def change_password(call: Call, asked: NewPassword) -> RestResult[str]:
     if user == ADMINISTRATOR and context.settings.admin_password is not None:
         text = f"the password of {ADMINISTRATOR} is given by NACOS_CORE_ADMIN_PASSWORD: change it there"
         raise AccountRefused(text)
+    _check_length(call, asked.password)
     is_own = user == call.request.user and user != ADMINISTRATOR
     build = (
         context.own(AccountService).build_set_own_password if is_own else context.own(AccountService).build_set_password
@@ -114,15 +131,24 @@ class OneUser(Parameters):
     user: str = USER
 
 
+class RemovedUser(OneUser):
+    keeps_ownership: bool = _KEEPS_OWNERSHIP
+
+
 @endpoint(
     DELETE("/nacos/v1/auth/users", audience=CONSOLE),
     DELETE("/nacos/v3/auth/user"),
     access="administrator",
     response=str,
 )
-async def remove_user(call: Call, asked: OneUser) -> RestResult[str]:
+async def remove_user(call: Call, asked: RemovedUser) -> RestResult[str]:
     """Remove a user. The tokens of the user become invalid. This also succeeds if the user does not exist."""
-    return await apply(call, call.context.own(AccountService).build_remove_user(asked.user), "delete user ok!")
+    accounts = call.context.own(AccountService)
+    existed = accounts.known.password_hash(asked.user) is not None
+    result = await apply(call, accounts.build_remove_user(asked.user), "delete user ok!")
+    if existed and not asked.keeps_ownership:
+        await end_leftovers(call, asked.user)
+    return result
 
 
 class ListedUsers(List):

@@ -12,7 +12,7 @@ from nacos_core import limits
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import CommandRefused, NotReady, OutcomeUnknown
 from nacos_core.features.accounts.commands import EnableUser, SetAdministrator, SetAdministratorPassword
-from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS, FORMER_PASSWORDS_COUNT_MAX
+from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS
 from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, verify_password
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ class AdministratorPassword:
 
     Args:
         given: the configured password. None: keep the current one.
-        ask_members: asks all members for ``SETTING_TOPIC``.
+        ask_members: asks all members for ``FORMER_TOPIC``.
         note_change: records a new password in the audit log.
         random_bytes: returns the given number of random bytes.
     """
@@ -86,6 +86,12 @@ class AdministratorPassword:
             return False
         return not await self._is_given(present)
 
+    async def has_former(self, wanted: str) -> bool:
+        """Answer ``FORMER_TOPIC``: whether this member is set to the former password with this fingerprint."""
+        hashes = (each.password_hash for each in self._accounts.former_passwords)
+        found = next((each for each in hashes if fingerprint(each) == wanted), None)
+        return self._given is not None and found is not None and await self._is_given(found)
+
     async def _run(self) -> None:
         """Set the password on the leader. A new leader may learn of a further change after its first look."""
         done = postponed = None
@@ -115,13 +121,15 @@ class AdministratorPassword:
         if given is None or await self._is_given(administrator.password_hash):
             return True
         stored = fingerprint(administrator.password_hash)
-        former = [each for each in self._accounts.former_passwords if await self._is_given(each.password_hash)]
-        if former and not former[-1].may_return:
-            _logger.warning("NACOS_CORE_ADMIN_PASSWORD is ignored, because `user rotate` has replaced it: update it")
+        later = self._accounts.former_passwords
+        places = [number for number, each in enumerate(later) if await self._is_given(each.password_hash)]
+        former = later[places[-1] :] if places else []
+        if not all(each.may_return for each in former):  # a command has retired this one, or one of its successors
+            _logger.warning("NACOS_CORE_ADMIN_PASSWORD is ignored, because a command has retired it: update it")
             return True
         # In a rolling restart, a member that still has the old password may lead. It must not bring that back.
         if former and not self._replica.machine.is_alone:
-            answers = await self._ask_members(stored)
+            answers = await self._ask_members(fingerprint(former[0].password_hash))
             if answers.missing or not all(answers.by_address.values()):
                 return False
         await self._replace(given, stored)
@@ -141,8 +149,6 @@ class AdministratorPassword:
         return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
 
     async def _is_given(self, password_hash: str) -> bool:
-        matches = self._matches.get(password_hash)
-        if matches is None:
-            matches = await self._run_in_thread(verify_password, self._given or "", password_hash)
-            self._matches = dict([*self._matches.items(), (password_hash, matches)][-2 * FORMER_PASSWORDS_COUNT_MAX :])
-        return matches
+        if password_hash not in self._matches:
+            self._matches[password_hash] = await self._run_in_thread(verify_password, self._given or "", password_hash)
+        return self._matches[password_hash]

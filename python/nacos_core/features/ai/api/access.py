@@ -14,6 +14,7 @@ from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CasMismatch, Denied, NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor, Kind
+from nacos_core.features.ai.ownership import is_withheld
 from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.server.access_notes import note_need
@@ -54,6 +55,22 @@ def _list_resources(kind: str, namespace: str, name: str) -> list[tuple[Permissi
     return [("config", (namespace, f"ai-{kind}", name or ANY))]
 
 
+def withholds_past(context: Context, request: Request, key: Key) -> bool:
+    """See ``Context.withholders``."""
+    return not _is_open(context, request, key[0]) and is_withheld(context.state, key, _find_actor(context, request))
+
+
+def _find_actor(context: Context, request: Request) -> Actor:
+    user, guard = request.user or "", context.authenticator
+    is_all = guard is None or is_administrator(context, request)
+    reads_all = is_all or (guard is not None and guard.accounts.may_read_all(user))
+    return Actor(user, request.client_ip, context.wall_clock(), is_all, reads_all)
+
+
+def _is_open(context: Context, request: Request, namespace: str) -> bool:
+    return request.asker.is_open and not context.hub.access.is_enforced(namespace)
+
+
 class Target:
     """The resource that a request is about. Without a name, all resources of a kind in a namespace.
 
@@ -67,11 +84,8 @@ class Target:
         check_permission(context, request, action, kind.name, namespace, name)
         self.context, self.request = context, request
         self.kind, self.namespace, self.name = kind, namespace, name
-        user, guard = request.user or "", context.authenticator
-        is_all = guard is None or is_administrator(context, request)
-        reads_all = is_all or (guard is not None and guard.accounts.may_read_all(user))
-        self.actor = Actor(user, request.client_ip, context.wall_clock(), is_all, reads_all)
-        if request.asker.is_open and not context.hub.access.is_enforced(namespace):
+        self.actor = _find_actor(context, request)
+        if _is_open(context, request, namespace):
             self._note_missing_grant(action)
             self.actor = msgspec.structs.replace(self.actor, is_administrator=True, reads_all=True)
 

@@ -16,7 +16,7 @@ from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.formats.difference import content_name, unified
 from nacos_core.server import responses
-from nacos_core.server.authorization import ANY, check, may
+from nacos_core.server.authorization import ANY, check, is_withheld, may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
@@ -57,6 +57,8 @@ def list_events(call: Call, asked: ListEvents) -> Page:
     """Return a page of the events of a configuration, the latest first."""
     size = min(asked.page_size, limits.HISTORY_PAGE_SIZE_MAX)
     count, events = call.context.hub.configs.history(*asked.key, (asked.page_no - 1) * size, size)
+    if is_withheld(call.context, call.request, asked.key):
+        count, events = 0, []
     items = [_describe(call, each) | (_message(each) if asked.has_messages else {}) for each in events]
     return page(items, count, asked.page_no, size)
 
@@ -93,7 +95,7 @@ class PreviousEvent(Parameters):
 def get_previous_event(call: Call, asked: PreviousEvent) -> dict[str, object]:
     """Return the event of the same version before another one, or the latest event of the formal version."""
     found = call.context.hub.configs.history_event_before(*asked.key, asked.id)
-    if found is None:
+    if found is None or is_withheld(call.context, call.request, asked.key):
         text = f"previous config history for id = {asked.id} not exist"
         raise RequestError(404, responses.NOT_FOUND, text)
     return _describe_whole(call, found)
@@ -232,7 +234,7 @@ def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":
     event = call.context.hub.configs.history_event(id)
     if event is not None:
         own_key = event.namespace, event.group, event.data_id
-        if own_key == key:
+        if own_key == key and not is_withheld(call.context, call.request, key):
             return event
         if may(call.context, call.request, "r", "config", own_key):
             raise RequestError(403, responses.ACCESS_DENIED, _OTHER_KEY)
