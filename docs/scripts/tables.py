@@ -20,6 +20,7 @@ from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks.commands import ReleaseLock
 from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
 from nacos_core.features.naming.nearest import SetNearest
+from nacos_core.features.review.commands.guarded import Guarded
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout
 from nacos_core.features.rollouts.evidence import Evidence, Verdict
 from nacos_core.features.rollouts.reasons import say
@@ -128,6 +129,10 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     "a permission to override a protection (`o`)": [PermitRole("dev", "*", "o")],
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
     "the webhook event [`client.rejected`](delivery.md)": [Announce(Event("client.rejected", 0, "", ""))],
+    "the `revision` of a publication against a write at the same moment": [Guarded(None, (), (), "revision")],
+    "the `--differences` of a [webhook](webhooks.md#contents). An older leader sends them to all": [
+        AddTarget(Target("a", "", "standard", ""), gets_differences=True)
+    ],
     "the `--groups` of a [webhook](webhooks.md)": [AddTarget(Target("a", "", "standard", ""), ("G",))],
     "canaries for each service in a [rollout](rollouts.md); until then all clients count together": [
         BeginRound(_KEY, 1, 1, Tally(), Tally(), step=1, threshold=1, baseline=Baseline(), exceptions=(2,))

@@ -48,7 +48,8 @@ PIECES = {
     "protection": "protections protected_registries",
     "request": "review_requests last_review_id",
     "token": "token_creators",
-    "webhook": "webhook_targets webhook_groups webhook_events webhook_last_number webhook_down_services",
+    "webhook": "webhook_targets webhook_groups webhook_differences "
+    "webhook_events webhook_last_number webhook_down_services",
     "time": "time_shift_ms time_leaps",
     "version": "used_version",
 }

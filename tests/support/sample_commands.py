@@ -303,7 +303,7 @@ def _keyed_request(state: StateMachine) -> Iterator[Command]:
 
 def _webhooks(state: StateMachine) -> Iterator[Command]:
     yield webhooks.AddTarget(Target("chat", "http://chat.invalid/a", "slack", "secret"))
-    yield webhooks.ChangeTarget(Target("chat", "http://chat.invalid/b", "slack", ""))
+    yield webhooks.ChangeTarget(Target("chat", "http://chat.invalid/b", "slack", ""), gets_differences=True)
     yield webhooks.Announce(Event("webhook.test", 1, "", "A test."))
     yield webhooks.ReportServices([SERVICE], [], [])
     yield webhooks.Advance("chat", Progress(state[Webhooks].progress["chat"].added_index, 1, 2**40))
