@@ -107,3 +107,9 @@ DIFFERENCES_VERSION: Final = 8
 """Log, snapshots: a webhook can be set up for differences. Earlier leaders send them to every webhook."""
 REVISIONS_VERSION: Final = 8
 """Log: the revision that a publication expects is checked again when it is applied."""
+EXPOSURE_VERSION: Final = 8
+"""Log, snapshots: whether the data has run only without authentication, and whether its signing key was readable."""
+RETIRED_VERSION: Final = 8
+"""Log, snapshots: all former passwords of the administrator are kept, and a command's change of it is final."""
+SUCCESSION_VERSION: Final = 8
+"""Log: the requests of a removed user get another name."""

@@ -104,13 +104,15 @@ class Settings:
         True, parsers.parse_switch, "on|off", "enable the v1 and v2 API for consoles"
     )
 
-    auth: Auth = _SECURITY.option(
-        False,
+    auth: Auth | None = _SECURITY.option(
+        None,
         parsers.parse_auth,
         "on|off|console|observe",
         "who must log in: everyone, nobody or only people",
+        shown="off",
         is_common=True,
-        more="See [users.md](users.md). `observe` also [reports](access.md) who would be refused",
+        more="Data that [has run with it](users.md#data-that-has-run-with-authentication) needs an explicit `off`. "
+        "`observe` also [reports](access.md) who would be refused",
     )
     insecure: bool = _SECURITY.option(
         False,

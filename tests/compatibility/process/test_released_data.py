@@ -127,6 +127,14 @@ async def test_folder_of_a_release_is_upgraded_and_reaches_a_new_member(
     assert content.differences(recorded, found) == []
 
 
+@pytest.mark.parametrize("release", ["0.2.0", "0.7.0"])
+async def test_released_folder_with_authentication_does_not_open_without_it(release: str, tmp_path: Path) -> None:
+    settings = Settings(port=0, data=content.unpack(FOLDER / release / "plain.tar.xz", tmp_path))
+    with pytest.raises(nacos_core.StartError, match="has run with authentication"):
+        async with run_node(settings):
+            pass
+
+
 async def test_released_context_logs_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = FOLDER / "0.5.0"
     then_ms = json.loads((folder / "found.json").read_text())["now_ms"]

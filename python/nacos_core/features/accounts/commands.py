@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.domain.releases import ARGON2_VERSION, OVERLAP_VERSION
+from nacos_core.domain.releases import ARGON2_VERSION, OVERLAP_VERSION, RETIRED_VERSION
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.overlaps import format_utc, name_key
 from nacos_core.features.accounts.passwords import is_argon2
@@ -128,7 +128,7 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
 
     need = "nothing"
     min_version = OVERLAP_VERSION
-    best_version = 8
+    best_version = RETIRED_VERSION
     shown_tag = "administrator.set"
 
     password_hash: str
@@ -140,7 +140,7 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
     """A person has ordered the change, so no setting of a member may undo it."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        is_new = state[VersionState].used >= self.best_version
+        is_new = state[VersionState].used >= RETIRED_VERSION
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, is_final=self.is_final and is_new, keeps_all=is_new
         )
@@ -155,7 +155,7 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
 
     need = "nothing"
     min_version = OVERLAP_VERSION
-    best_version = 8
+    best_version = RETIRED_VERSION
 
     password_hash: str
     replaced: str
@@ -163,7 +163,7 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     until_ms: int
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        keeps_all = state[VersionState].used >= self.best_version
+        keeps_all = state[VersionState].used >= RETIRED_VERSION
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, self.until_ms, keeps_all=keeps_all
         )

@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.domain.releases import EXPOSURE_VERSION
 from nacos_core.features.accounts.commands import RotateSigningKey, SetAdministrator
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
 class PrepareAdministrator(SetAdministrator, frozen=True, tag="administrator.prepare"):
     """Create the administrator on a node without authentication. Any other administrator shows a run with it."""
 
-    min_version = 8
+    min_version = EXPOSURE_VERSION
     shown_tag = "administrator.set"
 
     def needed_version(self) -> int:
@@ -32,7 +33,7 @@ class NoteRun(Command, frozen=True, tag="authentication.note"):
     """Record that a member serves the data with authentication, or without it."""
 
     need = "nothing"
-    min_version = 8
+    min_version = EXPOSURE_VERSION
 
     has_authentication: bool
 
@@ -50,7 +51,7 @@ class NoteRun(Command, frozen=True, tag="authentication.note"):
 class ReplaceExposedKey(RotateSigningKey, frozen=True, tag="signing-key.replace"):
     """Rotate the signing key if anybody could read it in a backup. The outcome tells whether it was rotated."""
 
-    min_version = 8
+    min_version = EXPOSURE_VERSION
     shown_tag = "signing-key.rotate"
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:

@@ -9,6 +9,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.consensus.membership.topics import json_topic_without_question
+from nacos_core.domain.releases import EXPOSURE_VERSION
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.features.accounts.exposure import NoteRun, ReplaceExposedKey
 from nacos_core.features.accounts.overlaps import SIGNING_MARGIN_MS
@@ -88,7 +89,7 @@ class Protection:
 
     async def _record(self) -> None:
         host, accounts = self._host, self._accounts
-        if accounts.administrator is None or self._is_refusing or not has_version(host, NoteRun.min_version):
+        if accounts.administrator is None or self._is_refusing or not has_version(host, EXPOSURE_VERSION):
             return
         with suppress(NacosCoreError):  # the next turn tries again
             if accounts.is_only_prepared if self._auth else not accounts.is_key_exposed:
