@@ -302,9 +302,6 @@ class UndoChange(ApplyChanges, frozen=True, tag="config.undo"):
     def undone_id(self) -> str:
         return self.change_id
 
-    def for_older_members(self) -> Command:
-        return ApplyChanges(*msgspec.structs.astuple(self)[:-1])
-
     def describe(self) -> tuple[str, str]:
         return super().describe()[0], f"{len(self.changes)} changed, takes back {self.change_id}: {self.message}"
 

@@ -5,7 +5,6 @@ from typing import Final
 
 from nacos_core.common.strictness import Strictness
 from nacos_core.domain.config.reports import ABILITY, FILES_ABILITY
-from nacos_core.domain.releases import ENV_VERSION
 from nacos_core.features.config import commands, gray_commands, quota_commands
 from nacos_core.features.config.api import (
     applies,
@@ -51,7 +50,6 @@ from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard
 from nacos_core.features.config.transactions import Transaction
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
@@ -61,10 +59,7 @@ from nacos_core.server.writes import Step, has_no_own_writer, passes_every_batch
 def _open(host: Host) -> None:
     context = host.context
 
-    def has_env() -> bool:
-        return context.state[VersionState].allows(ENV_VERSION, context.cluster.founding_version)
-
-    host.keep(ConfigCommands(host.hub.configs.get, has_env))
+    host.keep(ConfigCommands(host.hub.configs.get))
     host.keep(ReportService(host))
     host.keep(FileService(host))
     strictness = host.settings.config_validation

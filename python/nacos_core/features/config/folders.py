@@ -10,12 +10,10 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import VALUE_GROUP
-from nacos_core.domain.releases import FOLDERS_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command, Growth, NotApplied, Parts, RawOutcome, ResourceKey
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -120,8 +118,3 @@ class ConfirmFolder(Command, frozen=True, tag="config.confirm"):
             state, [key for key, revision in self.revisions if find_revision(state, key) == revision], self.source_user
         )
         return None
-
-
-def records_folders(state: "StateMachine", founding_version: int) -> bool:
-    """Return whether the cluster keeps marks."""
-    return state[VersionState].allows(FOLDERS_VERSION, founding_version)

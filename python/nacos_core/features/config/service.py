@@ -11,7 +11,7 @@ from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE, Omitted
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.commands import DescribeConfig, PublishConfig, PublishWithValues, RemoveConfig
 from nacos_core.features.values.filling import has_references
-from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, type_of_name, type_of_new_template
+from nacos_core.formats.content_types import type_of_name, type_of_new_template
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -29,14 +29,10 @@ FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
 
 
 class ConfigCommands:
-    """Builder of the commands. Every API that publishes or removes configurations uses it.
+    """Builder of the commands. Every API that publishes or removes configurations uses it."""
 
-    Args:
-        has_env: returns whether the cluster may store the type env.
-    """
-
-    def __init__(self, find: FindConfig = lambda *key: None, has_env: "Callable[[], bool]" = lambda: True) -> None:
-        self._find, self._has_env = find, has_env
+    def __init__(self, find: FindConfig = lambda *key: None) -> None:
+        self._find = find
 
     def build_publish(
         self,
@@ -83,8 +79,6 @@ class ConfigCommands:
             type = type_of_name(data_id) if current is None else current.type
             if values is not None and rules.read_values(values) and not (current and current.values):
                 type = type_of_new_template(data_id, type)
-        if type == ENV_TYPE and not self._has_env():
-            type = DEFAULT_TYPE
         if encrypted_data_key or (attributes and any(attributes.values())):  # stored values were checked before
             rules.check_attributes({**fields, "encrypted_data_key": encrypted_data_key})
         command = PublishConfig(

@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.meetings import Fate, Meeting
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import BASES_VERSION
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.meetings import Met
@@ -13,7 +12,7 @@ from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.review.survey import Items
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.state import Rollout
-from nacos_core.replication.versions import VersionState
+from nacos_core.old_data.rules import rules_of
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
@@ -94,7 +93,7 @@ def _word_request(state: "StateMachine", request: Request, key: Key, effect: Fat
 def _advise_on_outdated(state: "StateMachine", request: Request) -> tuple[str, str]:
     """Advise a renewal only for whole contents. Until the upgrade is finished, requests do not mark them."""
     is_whole = not request.computed_keys and all(isinstance(it, ConfigEdit) for it in state[Reviews].decode(request))
-    if is_whole and state[VersionState].used >= BASES_VERSION:
+    if is_whole and rules_of(state).knows_bases:
         return _OUTDATED + ". After `{command}`, it replaces the new version", "renew"
     return _OUTDATED + ". Withdraw it with `{command}`, and repeat its operation if that is still needed", "withdraw"
 

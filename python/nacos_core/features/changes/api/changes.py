@@ -13,7 +13,6 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
-from nacos_core.domain.releases import LASTING_VERSION
 from nacos_core.errors import Denied
 from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients
@@ -28,7 +27,6 @@ from nacos_core.features.review import differences
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Values
 from nacos_core.replication.retention import find_start
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.changes import (
     ChangeDetails,
     ChangeDifferences,
@@ -154,8 +152,6 @@ def _wants_namespace(call: Call, asked: FindChanges, namespace: str) -> bool:
 def _find_reach(call: Call, asked: FindChanges, wants: Callable[[str], bool]) -> tuple[int | None, bool]:
     """Return the time since which the list is complete, and whether that is within the retention time."""
     context = call.context
-    if not context.state[VersionState].allows(LASTING_VERSION, context.cluster.founding_version):
-        return None, False
 
     def concerns(key: Key, user: str) -> bool:
         if asked.user.casefold() not in user.casefold() or (key[0] and not wants(key[0])):

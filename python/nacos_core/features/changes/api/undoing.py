@@ -13,13 +13,12 @@ from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.index import Index
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.changes.undo import Obstacle, Undo
-from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, describe_items
+from nacos_core.features.config.change_sets import ApplyChanges, describe_items
 from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances
 from nacos_core.replication.commands import Command
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.objections import Doubted
@@ -78,9 +77,7 @@ class Undoing:
         except (CommandRefused, ConfigRefused) as error:
             refusal = self._explain(error)
             raise Obstacle("refused", change, str(refusal)) from refusal
-        is_upgraded = context.state[VersionState].allows(UndoChange.min_version, context.cluster.founding_version)
-        # A request for review stores the command as it is.
-        return command.for_older_members() if isinstance(command, UndoChange) and not is_upgraded else command
+        return command
 
     async def _check_write(self, command: Command) -> None:
         """Run the checks of the way to the log, and those that the members make when they apply it."""

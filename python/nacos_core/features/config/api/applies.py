@@ -20,7 +20,7 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.apply_summaries import describe_apply
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items, rebase_apply
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.folders import ApplyFolder, records_folders
+from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
 from nacos_core.results.applies import ApplySummary
@@ -228,7 +228,7 @@ async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet, right: Actio
     if wanted.values:
         await context.writes.confirm()  # a change keeps what it omits
         await context.background.for_each(wanted.values, lambda each: values.append(build_change(call, each, right)))
-    if asked.is_of_folder and records_folders(context.state, context.cluster.founding_version):
+    if asked.is_of_folder:
         return ApplyFolder(**msgspec.structs.asdict(command), values=values)
     return add_values(command, values)
 

@@ -52,7 +52,7 @@ class BaseGuard:
     """A step of the stage ``protections``. The gate checks the writes that are stored for later."""
 
     def __init__(self, context: "Context") -> None:
-        self._state, self._background, self._cluster = context.state, context.background, context.cluster
+        self._state, self._background = context.state, context.background
 
     def check(self, write: "Write") -> bool:
         """Raise ``CommandRefused`` if a computed write would abort a rollout, and let the members check that again."""
@@ -72,8 +72,7 @@ class BaseGuard:
         """Return the parameter of a publication. Its handler cannot see the writes on their way to the log."""
         if not (isinstance(write.request, HttpRequest) and isinstance(write.command.unwrap(), PublishConfig)):
             return ""
-        versions = self._state[VersionState]
-        is_known = versions.is_common(REVISIONS_VERSION, self._cluster.founding_version, versions.recorded.values())
+        is_known = self._state[VersionState].used >= REVISIONS_VERSION
         return write.request.parameters.get("revision", "") if is_known else ""
 
     async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:

@@ -4,7 +4,6 @@
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
@@ -13,7 +12,6 @@ import msgspec
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
 from nacos_core.domain.config.rules import read_message
-from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION, RESOURCES_VERSION, USED_VALUES_VERSION
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -25,7 +23,6 @@ from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
-from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.following import KeyFollower
 from nacos_core.features.review.api.forecasts import Forecaster
@@ -33,16 +30,14 @@ from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.bases import Base, without_planned_md5
 from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest, find_own
 from nacos_core.features.review.commands.protections import Override, Permit
-from nacos_core.features.review.edits import find_edits, find_plain, permission_key
+from nacos_core.features.review.edits import find_plain, permission_key
 from nacos_core.features.review.meetings import changes_nothing
 from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX
-from nacos_core.features.review.planned import list_used_keys
 from nacos_core.features.review.state import Keyed, Protection, Reach, Reviews, explain_protection
 from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
-from nacos_core.replication.versions import MembersTooOld, VersionState, explain_unfinished
 from nacos_core.results.meetings import Forecast
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
@@ -126,9 +121,7 @@ class ReviewGate:
         context, user = self._context, request.user
         if isinstance(command, AddToken) and user is not None and self._reviews.protections:
             return Permit(user, command)
-        # Until the upgrade is finished, a change of a label could not be requested, so it stays free as in 0.2.0.
-        reach = Reach.RESOURCES if reviews_resources(context) else Reach.LATEST_PROMPTS
-        blocking = self._reviews.find_blocking(command, reach)
+        blocking = self._reviews.find_blocking(command, Reach.RESOURCES)
         if not blocking:
             return command
         if user is not None and not isinstance(command, RemoveNamespace):
@@ -169,9 +162,6 @@ class ReviewGate:
         """Store writes as a request, and return the answer for their sender."""
         context, commands = self._context, [each.command for each in writes]
         wish = _read_wish(context, request)
-        await use_version(context, USED_VALUES_VERSION)
-        if wish.at_ms:
-            await use_version(context, PLANNED_VERSION)
         await context.writes.confirm()
         if wish.at_ms and self._reviews.list_keyed():  # it may build on them
             await context.own(KeyFollower).follow(
@@ -195,8 +185,6 @@ class ReviewGate:
         context.note(request, "review.save", f"request {saved}", details)
 
         warnings = [text for each in writes for text in each.warnings]
-        if keyed and context.state[VersionState].used < BASES_VERSION:
-            warnings.append(f"a change of another key will outdate it, because {explain_unfinished(BASES_VERSION)}")
         return self._build_answer(saved, wish.stage, forecast.meetings, warnings)
 
     async def _select_changes(self, request: "Request", wish: _Wish, commands: list[Command]) -> list[Command]:
@@ -213,10 +201,6 @@ class ReviewGate:
 
         await check_references(context, request, commands)  # again: this member may have lacked a change of a value
         await context.background.for_each(commands, add)
-        if planned and context.state[VersionState].used < PLANNED_VERSION:
-            for key in list_used_keys(find_edits(context.state, changes)) & planned.keys():
-                why = explain_unfinished(PLANNED_VERSION)
-                raise ConfigRefused(f"{planned[key]} changes {key[2]} too. No change can build on it, because {why}")
         if len(changes) > REQUEST_CHANGES_COUNT_MAX or sum(len(encode(each)) for each in changes) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
@@ -335,19 +319,6 @@ async def check_references(context: "Context", request: "Request", commands: Seq
         rights = partial(may, context, request)
         found = (secret for each in commands for secret in find_forbidden(context.state, each, rights))
         await context.background.for_each(found, refuse)
-
-
-async def use_version(context: "Context", version: int) -> None:
-    """Let the members apply the log by the rules of a version. A new cluster has no upgrade to finish for that."""
-    versions = context.state[VersionState]
-    if versions.used < version and versions.allows(version, context.cluster.founding_version):
-        with suppress(MembersTooOld):
-            await context.writes.proposer("client").apply(FinishUpgrade(version))
-
-
-def reviews_resources(context: "Context") -> bool:
-    """Return whether the cluster may store requests that show resources of the AI registry."""
-    return context.state[VersionState].allows(RESOURCES_VERSION, context.cluster.founding_version)
 
 
 def require_user(context: "Context", request: "Request") -> str:

@@ -4,10 +4,9 @@ from typing import Final
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
-from nacos_core.domain.releases import RESOURCES_VERSION
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.features.review.api.gate import require_user, use_version
+from nacos_core.features.review.api.gate import require_user
 from nacos_core.features.review.commands.protections import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce
 from nacos_core.features.review.state import Reviews
 from nacos_core.results.namespaces import ProtectedNamespace
@@ -57,7 +56,6 @@ async def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
     if not context.hub.configs.count(namespace) and namespace not in context.state[Reviews].protections:
         context.own(NamespaceService).find(namespace)  # a mistyped id must not pass for a protection
     roles, groups = _read_names(asked.roles), _read_names(asked.groups)
-    await use_version(context, RESOURCES_VERSION)
     if asked.covers_ai is None:
         return call.propose(Protect(namespace, roles, groups))
     return call.propose(ProtectWithAi(namespace, roles, groups, asked.covers_ai))

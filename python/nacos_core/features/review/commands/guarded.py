@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import GUARDS_VERSION, REVISIONS_VERSION
+from nacos_core.domain.releases import REVISIONS_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_store.commands import PartOf
 from nacos_core.features.config.change_sets import revision_of
@@ -22,8 +22,6 @@ PROMOTION_UNDOES: Final = "the formal version has changed during the release, an
 class Guarded(Command, frozen=True, tag="change.guarded"):
     """Apply a command, unless it would revert a change that came between the checks of its proposer and its entry."""
 
-    min_version = GUARDS_VERSION
-
     change: Any
     """A command; after decoding, the list of its fields."""
     computed_keys: tuple[Key, ...]
@@ -33,7 +31,7 @@ class Guarded(Command, frozen=True, tag="change.guarded"):
     """The revision that the first computed configuration must still have. An MD5 says nothing of its attributes."""
 
     def needed_version(self) -> int:
-        return REVISIONS_VERSION if self.revision else self.min_version
+        return REVISIONS_VERSION if self.revision else 0
 
     def parts(self, state: "StateMachine") -> Parts:
         return (self._decode(state),)
@@ -43,9 +41,6 @@ class Guarded(Command, frozen=True, tag="change.guarded"):
 
     def unwrap(self) -> Command:
         return self.change  # type: ignore[no-any-return]
-
-    def for_older_members(self) -> Command:
-        return self.unwrap()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         command = self._decode(state)
