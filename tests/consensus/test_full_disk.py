@@ -14,20 +14,20 @@ from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
-from nacos_core.simulation.cluster import Cluster
-from nacos_core.simulation.disks import Disk, DiskProfile
-from nacos_core.simulation.invariants import Invariants
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.node import Host, NodeProfile
-from nacos_core.simulation.nodes.storage import SimulatedStorage
-from nacos_core.simulation.state import Operation, encode
-from nacos_core.simulation.timeline import Timeline
+from simulation.cluster import Cluster
+from simulation.disks import Disk, DiskProfile
+from simulation.invariants import Invariants
+from simulation.links import LinkProfile
+from simulation.node import Host, NodeProfile
+from simulation.nodes.storage import SimulatedStorage
+from simulation.state import Operation, encode
+from simulation.timeline import Timeline
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
     from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.simulation.state import Applied
+    from simulation.state import Applied
 
 
 @asynccontextmanager

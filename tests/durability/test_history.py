@@ -13,7 +13,7 @@ import pytest
 
 from durability.disks import Disk, cut_power
 from durability.traffic import IS_LONG, Publishers, Registers
-from nacos_core.simulation.history import History
+from simulation.history import History
 from support.cluster_process import ask, wait_ready
 from support.damages import DAMAGES
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Self
 
 from h2.exceptions import ProtocolError
 
-from nacos_core.simulation.history import Call, History
+from simulation.history import Call, History
 from support.cluster_process import ask, is_published, publish, wait_published, wait_until
 from support.patience import PATIENCE_S
 from support.wire import phrases

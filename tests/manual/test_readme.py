@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools import simulate
 from support.command_lines import parse
 from support.node_thread import NodeThread
 from support.paths import ROOT
@@ -65,11 +64,7 @@ def test_program_of_readme_works(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("line", COMMANDS)
-def test_documented_command_is_valid(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_documented_command_is_valid(line: str) -> None:
     """Only parse the arguments. tests/tools runs the commands."""
     arguments = shlex.split(line.partition("nacos_core" if "nacos_core" in line else "nacos-core")[2])
     assert parse(arguments)
-    if arguments[:1] == ["simulate"]:
-        monkeypatch.setattr(simulate, "_run_one", lambda args: 0)
-        monkeypatch.setattr(simulate, "_run_many", lambda args, count: 0)
-        assert simulate.main(arguments[1:]) == 0

@@ -14,9 +14,9 @@ from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.server.standing.pauses import OLD_REQUESTS_SECONDS, PAUSE_SECONDS_MIN, TICK_SECONDS, WAKING_SECONDS
 from nacos_core.server.writes import Step, Write, Writes, passes_no_batch
-from nacos_core.simulation.nodes.applications import open_application
-from nacos_core.simulation.nodes.machine import CLIENT_PORT
-from nacos_core.simulation.nodes.network import SimulatedNetwork
+from simulation.nodes.applications import open_application
+from simulation.nodes.machine import CLIENT_PORT
+from simulation.nodes.network import SimulatedNetwork
 from support.distro_nodes import NAMES, Nodes, play
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S

@@ -13,8 +13,8 @@ from nacos_core.node.stopping import TOGETHER_SECONDS
 from nacos_core.server.standing import driver, moves
 from nacos_core.server.standing.restarts import Restarts, drop_expected, has_successor, why_unsettled
 from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, find_troubles
-from nacos_core.simulation.nodes.applications import open_application
-from nacos_core.simulation.nodes.http import send_request
+from simulation.nodes.applications import open_application
+from simulation.nodes.http import send_request
 from support.distro_nodes import NAMES, Nodes, play
 from support.wire.client import GrpcConnection, GrpcFailure
 

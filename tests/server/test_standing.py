@@ -10,8 +10,8 @@ import trio
 import trio.testing
 
 from nacos_core.consensus.raft.configuration import RemoveMember
-from nacos_core.simulation.nodes.applications import open_application
 from nacos_core.system.troubles import Trouble
+from simulation.nodes.applications import open_application
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:

@@ -23,13 +23,13 @@ from nacos_core.features.rollouts.state import find_interference
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.replication.commands import Refusal
-from nacos_core.simulation.changes import ChangesSimulation
-from nacos_core.simulation.disks import DiskProfile
-from nacos_core.simulation.faults import FaultProfile
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.node import NodeProfile
-from nacos_core.simulation.world import Profile
+from simulation.changes import ChangesSimulation
+from simulation.disks import DiskProfile
+from simulation.faults import FaultProfile
+from simulation.links import LinkProfile
 from simulation.mutation import rewrite
+from simulation.node import NodeProfile
+from simulation.world import Profile
 
 Patch = Callable[[pytest.MonkeyPatch], None]
 
@@ -82,7 +82,7 @@ def apply_a_part_of_a_request(patch: pytest.MonkeyPatch) -> None:
 
 def run_no_scheduled_request(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Reviews, "next_due", lambda self, *delay: None)
-    patch.setattr("nacos_core.simulation.changes.reviews.SCHEDULE_SECONDS", 10.0)
+    patch.setattr("simulation.changes.reviews.SCHEDULE_SECONDS", 10.0)
 
 
 def requests_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
@@ -131,7 +131,7 @@ def applies_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
 
 def never_judge(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Judge, "decide", lambda self, *arguments: None)
-    patch.setattr("nacos_core.simulation.changes.rollouts.END_SECONDS", 20.0)
+    patch.setattr("simulation.changes.rollouts.END_SECONDS", 20.0)
 
 
 def keep_the_release_of_an_ended_rollout(patch: pytest.MonkeyPatch) -> None:
@@ -175,7 +175,7 @@ def announce_no_rollouts(patch: pytest.MonkeyPatch) -> None:
             original(self, event)
 
     patch.setattr(Webhooks, "announce", announce)
-    patch.setattr("nacos_core.simulation.changes.webhooks.ARRIVAL_SECONDS", 20.0)
+    patch.setattr("simulation.changes.webhooks.ARRIVAL_SECONDS", 20.0)
 
 
 def give_repeats_new_ids(patch: pytest.MonkeyPatch) -> None:

@@ -19,11 +19,11 @@ from nacos_core.consensus.distro.members import Members
 from nacos_core.consensus.distro.messages import Changes, Leaving, Verify
 from nacos_core.consensus.distro.repairs import Repairs
 from nacos_core.consensus.distro.routes import Routes
-from nacos_core.simulation.distro import DistroSimulation, node
-from nacos_core.simulation.distro.clients import ClientProfile
-from nacos_core.simulation.distro.faults import FaultProfile
-from nacos_core.simulation.distro.world import DistroProfile
-from nacos_core.simulation.links import LinkProfile
+from simulation.distro import DistroSimulation, node
+from simulation.distro.clients import ClientProfile
+from simulation.distro.faults import FaultProfile
+from simulation.distro.world import DistroProfile
+from simulation.links import LinkProfile
 
 if TYPE_CHECKING:
     import pytest

@@ -28,20 +28,20 @@ from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import State
 from nacos_core.errors import NotReady
-from nacos_core.simulation import Simulation
-from nacos_core.simulation.clients import ClientProfile
-from nacos_core.simulation.cluster import Cluster
-from nacos_core.simulation.disks import Disk, DiskProfile
-from nacos_core.simulation.faults import FaultProfile
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.node import NodeProfile
-from nacos_core.simulation.world import Profile
+from simulation import Simulation
+from simulation.clients import ClientProfile
+from simulation.cluster import Cluster
+from simulation.disks import Disk, DiskProfile
+from simulation.faults import FaultProfile
+from simulation.links import LinkProfile
 from simulation.mutation import rewrite
+from simulation.node import NodeProfile
+from simulation.world import Profile
 
 if TYPE_CHECKING:
     import pytest
 
-    from nacos_core.simulation.node import Host
+    from simulation.node import Host
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     import pytest
 
-    from nacos_core.simulation.result import RunResult
+    from simulation.result import RunResult
 
 
 FIRST_SEEDS = Path(__file__).with_name("first_seeds.json")

@@ -24,16 +24,16 @@ from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, Claimants, run_
 from nacos_core.node.features import decode_command
 from nacos_core.replication.commands import read_outcome
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.simulation.clients import ClientProfile
-from nacos_core.simulation.disks import DiskProfile
-from nacos_core.simulation.faults import FaultProfile
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.node import NodeProfile
-from nacos_core.simulation.nodes import NodesSimulation
-from nacos_core.simulation.nodes.machine import current_process
-from nacos_core.simulation.world import Profile
 from simulation import mutants
+from simulation.clients import ClientProfile
+from simulation.disks import DiskProfile
+from simulation.faults import FaultProfile
+from simulation.links import LinkProfile
 from simulation.mutation import rewrite
+from simulation.node import NodeProfile
+from simulation.nodes import NodesSimulation
+from simulation.nodes.machine import current_process
+from simulation.world import Profile
 
 if TYPE_CHECKING:
     import pytest
@@ -186,7 +186,7 @@ def expire_by_the_own_clock(patch: pytest.MonkeyPatch) -> None:
                 locks.expire(current_process.get().host.wall_ms(), LOCKS_EXPIRED_COUNT)
 
     # With owners, the members notice by their digests that they differ, before any client does.
-    patch.setattr("nacos_core.simulation.nodes.locking.OWNERS_COUNT", 0)
+    patch.setattr("simulation.nodes.locking.OWNERS_COUNT", 0)
     patch.setattr("nacos_core.features.locks.feature.run_lock_expiry", run)
 
 

@@ -25,9 +25,9 @@ from nacos_core.features.replicas.tasks import comparisons
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.standing import driver as standing
 from nacos_core.server.standing import troubles
-from nacos_core.simulation.promises import PromisesSimulation
 from simulation import mutants
 from simulation.mutation import rewrite
+from simulation.promises import PromisesSimulation
 
 if TYPE_CHECKING:
     import pytest

@@ -9,8 +9,8 @@ from nacos_core.consensus.peers.address_book import AddressBook
 from nacos_core.consensus.peers.dialler import Dialler
 from nacos_core.node import stopping
 from nacos_core.server.standing import driver as standing
-from nacos_core.simulation.promises.restarts import RULE
 from simulation.mutation import rewrite
+from simulation.promises.restarts import RULE
 from simulation.promises_mutants import Mutant
 
 if TYPE_CHECKING:

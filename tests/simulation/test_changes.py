@@ -1,4 +1,4 @@
-"""Some seeds of `python -m nacos_core simulate --level changes`: no violations, and reproducible runs."""
+"""Some seeds of `python -m simulation --level changes`: no violations, and reproducible runs."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ import sys
 
 import pytest
 
-from nacos_core.simulation.changes import ChangesSimulation
+from simulation.changes import ChangesSimulation
 from simulation.changes_mutants import races
+from support.paths import ROOT
 from support.slow import slow_after
 from support.sweeps import extent
 
@@ -18,7 +19,7 @@ from support.sweeps import extent
 def test_seed_has_no_violation(seed: int) -> None:
     seconds = extent(3.0, 12.0)
     report = ChangesSimulation(seed, seconds=seconds).run()
-    replay = f"python -m nacos_core simulate --level changes --seed {seed} --minutes {seconds / 60:g}"
+    replay = f"python -m simulation --level changes --seed {seed} --minutes {seconds / 60:g}"
     assert not report.failure, f"{replay}\n{report.details}"
 
 
@@ -37,11 +38,11 @@ def test_users_reach_every_outcome() -> None:
 @pytest.mark.slow
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets. A real thread would change the trace, too."""
-    command = [sys.executable, "-m", "nacos_core", "simulate", "--level", "changes", "--minutes", "0.1", "--trace"]
+    command = [sys.executable, "-m", "simulation", "--level", "changes", "--minutes", "0.1", "--trace"]
     outputs = set()
     for hash_seed in ("1", "424242"):
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        played = subprocess.run(command, env=environment, capture_output=True, check=True)
+        played = subprocess.run(command, cwd=ROOT / "tests", env=environment, capture_output=True, check=True)
         outputs.add(played.stdout)
     (output,) = outputs
     assert b"msg_c1_" in output

@@ -11,8 +11,8 @@ from nacos_core.features.clocks.tasks import Timekeeper
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.log_time import LogClock
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.simulation.nodes.clocks import FAULTS, HOUR_MS, OFFSETS_MS, YEAR_MS, ClocksSimulation
 from simulation.mutation import rewrite
+from simulation.nodes.clocks import FAULTS, HOUR_MS, OFFSETS_MS, YEAR_MS, ClocksSimulation
 
 LEASE, EARLY, RECOVERY = "Leases Count Elapsed Time", "Nothing Is Early", "Time Recovers"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import trio
 
-from nacos_core.simulation.nodes.http import send_request
+from simulation.nodes.http import send_request
 from support.distro_nodes import NAMES, Nodes, play
 
 

@@ -11,7 +11,7 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.distro.timing import DISTRO_SITE_SECONDS
 from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS
-from nacos_core.simulation.nodes.http import Method, send_request
+from simulation.nodes.http import Method, send_request
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:

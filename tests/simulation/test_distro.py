@@ -8,10 +8,11 @@ import sys
 
 import pytest
 
-from nacos_core.simulation.distro import DistroSimulation
-from nacos_core.simulation.timeline import Trace
+from simulation.distro import DistroSimulation
 from simulation.distro_mutants import MUTANTS, Mutant
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of
+from simulation.timeline import Trace
+from support.paths import ROOT
 from support.slow import slow_after
 
 SEEDS = range(1, 251)
@@ -23,7 +24,7 @@ WORLDS = worlds_of(MUTANTS)
 @pytest.mark.parametrize("seed", slow_after(3, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
-    replay = f"python -m nacos_core simulate --level distro --seed {seed} --minutes 1"
+    replay = f"python -m simulation --level distro --seed {seed} --minutes 1"
     assert not report.failure, f"{replay}\n{report.details}"
     assert report.faults
     assert report.calls_count >= 50
@@ -43,8 +44,8 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
     for hash_seed in ("1", "424242"):
         arguments = ["--level", "distro", "--seed", "7", "--minutes", "0.5", "--trace"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        command = [sys.executable, "-m", "nacos_core", "simulate", *arguments]
-        played = subprocess.run(command, env=environment, capture_output=True, check=True)
+        command = [sys.executable, "-m", "simulation", *arguments]
+        played = subprocess.run(command, cwd=ROOT / "tests", env=environment, capture_output=True, check=True)
         outputs.add(played.stdout)
     (output,) = outputs
     assert output.count(b"\n") > 500

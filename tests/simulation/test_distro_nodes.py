@@ -10,7 +10,7 @@ import trio.testing
 
 from nacos_core import limits
 from nacos_core.consensus.membership.driver import ClusterDriver
-from nacos_core.simulation.nodes.applications import open_application
+from simulation.nodes.applications import open_application
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.simulation import clients
-from nacos_core.simulation.history import Call, History
-from simulation import mutants
+from simulation import clients, mutants
+from simulation.history import Call, History
 
 if TYPE_CHECKING:
     from support.porcupine import Judge

@@ -1,4 +1,4 @@
-"""Some seeds of `python -m nacos_core simulate --level full --seeds`: no violations, and reproducible runs."""
+"""Some seeds of `python -m simulation --level full --seeds`: no violations, and reproducible runs."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ import trio
 from trio._core import _run
 
 from nacos_core.consensus.raft.driver import RaftDriver
-from nacos_core.simulation.faults import FaultProfile
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.nodes import NodesSimulation, healing, scheduling, world
-from nacos_core.simulation.nodes.grays import GrayClients
-from nacos_core.simulation.nodes.ledger import Ledger
-from nacos_core.simulation.timeline import Trace
-from nacos_core.simulation.world import Profile
 from simulation import nodes_mutants
+from simulation.faults import FaultProfile
+from simulation.links import LinkProfile
+from simulation.nodes import NodesSimulation, healing, scheduling, world
+from simulation.nodes.grays import GrayClients
+from simulation.nodes.ledger import Ledger
+from simulation.timeline import Trace
+from simulation.world import Profile
 from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 if TYPE_CHECKING:
-    from nacos_core.simulation.nodes.cluster import NodesCluster
-    from nacos_core.simulation.world import Report
+    from simulation.nodes.cluster import NodesCluster
+    from simulation.world import Report
     from support.porcupine import Judge
 
 SEEDS = range(1, 5)
@@ -50,7 +50,7 @@ MEMBER_FAULTS = ("new node", "removed node", "returned node", "lost disk", "fail
 @pytest.mark.parametrize("seed", slow_after(1, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = NodesSimulation(seed).run()
-    assert not report.failure, f"python -m nacos_core simulate --level full --seed {seed}\n{report.details}"
+    assert not report.failure, f"python -m simulation --level full --seed {seed}\n{report.details}"
     assert sum(report.faults.values()) >= 3
     assert report.calls_count >= 100
     assert report.answered_count > report.calls_count / 2
@@ -62,7 +62,7 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets. The trace has a checksum of all sent bytes."""
     outputs = set()
     for hash_seed in ("1", "424242"):
-        command = [sys.executable, "-m", "nacos_core", "simulate", "--level", "full", "--seed", "7", "--minutes", "0.1"]
+        command = [sys.executable, "-m", "simulation", "--level", "full", "--seed", "7", "--minutes", "0.1"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         played = subprocess.run(
             [*command, "--trace"], env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True

@@ -1,4 +1,4 @@
-"""The episodes of `python -m nacos_core simulate --level promises`: no violations, and reproducible runs."""
+"""The episodes of `python -m simulation --level promises`: no violations, and reproducible runs."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
-from nacos_core.simulation.promises import EPISODES, PromisesSimulation
-from nacos_core.simulation.timeline import Trace
-from nacos_core.tools import simulate as command
+from simulation import __main__ as command
+from simulation.promises import EPISODES, PromisesSimulation
+from simulation.timeline import Trace
 from support.distro_nodes import play
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ RESTART_EPISODES = ("cached-names", "moved-together")
 
 def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:
     report = PromisesSimulation(seed, nodes_count=nodes_count, episode=episode).run()
-    replay = f"python -m nacos_core simulate --level promises --episode {episode} --seed {seed} --nodes {nodes_count}"
+    replay = f"python -m simulation --level promises --episode {episode} --seed {seed} --nodes {nodes_count}"
     assert not report.failure, f"{replay}\n{report.details}"
     assert report.faults == {episode: 1}
 

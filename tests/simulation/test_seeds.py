@@ -1,4 +1,4 @@
-"""Some seeds of `python -m nacos_core simulate --seeds`: no violations, and reproducible runs."""
+"""Some seeds of `python -m simulation --seeds`: no violations, and reproducible runs."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.simulation import Simulation
-from nacos_core.simulation.timeline import Timeline, Trace
+from simulation import Simulation
+from simulation.timeline import Timeline, Trace
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 if TYPE_CHECKING:
-    from nacos_core.simulation.world import Report
+    from simulation.world import Report
     from support.porcupine import Judge
 
 SEEDS = range(1, 41)
@@ -32,7 +33,7 @@ def report_of(seed: int) -> Report:
 @pytest.mark.parametrize("seed", slow_after(FAST_SEEDS_COUNT, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = report_of(seed)
-    assert not report.failure, f"python -m nacos_core simulate --seed {seed}\n{report.details}"
+    assert not report.failure, f"python -m simulation --seed {seed}\n{report.details}"
     assert sum(report.faults.values()) >= 3
     assert report.calls_count >= 100
     assert report.answered_count > report.calls_count / 2
@@ -51,9 +52,11 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets."""
     outputs = set()
     for hash_seed in ("1", "424242"):
-        command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "7", "--minutes", "0.2", "--trace"]
+        command = [sys.executable, "-m", "simulation", "--seed", "7", "--minutes", "0.2", "--trace"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        played = subprocess.run(command, env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True)
+        played = subprocess.run(
+            command, cwd=ROOT / "tests", env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True
+        )
         outputs.add(played.stdout)
     (output,) = outputs
     assert output.count(b"\n") > 1000
@@ -82,8 +85,10 @@ def test_random_streams_are_independent() -> None:
 
 @pytest.mark.thorough
 def test_many_seeds_print_summary() -> None:
-    command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "3", "--seeds", "2", "--minutes", "0.05"]
-    played = subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE_S, check=True)
+    command = [sys.executable, "-m", "simulation", "--seed", "3", "--seeds", "2", "--minutes", "0.05"]
+    played = subprocess.run(
+        command, cwd=ROOT / "tests", capture_output=True, text=True, timeout=5 * PATIENCE_S, check=True
+    )
     assert "2 seeds" in played.stdout
     assert "no seed failed" in played.stdout
     assert "simulated s per real s" in played.stdout

@@ -1,4 +1,4 @@
-"""`python -m nacos_core simulate --level sites`: no violations, and each promise has a mutant that the seeds find."""
+"""`python -m simulation --level sites`: no violations, and each promise has a mutant that the seeds find."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.sites.guard import EraGuard
 from nacos_core.features.backup import unmerged_api
 from nacos_core.features.sites import rules
-from nacos_core.simulation.sites import SitesSimulation
 from simulation.mutation import assert_found, rewrite
+from simulation.sites import SitesSimulation
 from support.sweeps import extent
 
 if TYPE_CHECKING:
@@ -27,9 +27,7 @@ if TYPE_CHECKING:
 
 def assert_promises_hold(seed: int, nodes_count: int, seconds: float) -> dict[str, int]:
     report = SitesSimulation(seed, nodes_count=nodes_count, seconds=seconds).run()
-    replay = (
-        f"python -m nacos_core simulate --level sites --seed {seed} --nodes {nodes_count} --minutes {seconds / 60:g}"
-    )
+    replay = f"python -m simulation --level sites --seed {seed} --nodes {nodes_count} --minutes {seconds / 60:g}"
     assert not report.failure, f"{replay}\n{report.details}"
     return report.faults
 

@@ -20,10 +20,10 @@ from nacos_core.formats.keys.messages import LENGTH_BYTES
 from nacos_core.node.background import Background
 from nacos_core.node.embedded_cluster import cluster_settings
 from nacos_core.server import key_reader
-from nacos_core.simulation.nodes.scheduling import Pause, _Pauses, current_pause
 from nacos_core.testing import clock
 from nacos_core.testing.clock import wait_until_idle
 from nacos_core.testing.cluster import RunningCluster
+from simulation.nodes.scheduling import Pause, _Pauses, current_pause
 from stateful.network import Links, Network
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_thread import keep_log

@@ -27,7 +27,7 @@ LAYERS = (
     "seeds",
     "client",
     "node",
-    "migration simulation integrations",
+    "migration integrations",
     "testing",
     "tools",
     "cli moved container pytest_plugin __init__ __main__",
@@ -184,9 +184,13 @@ def test_only_network_module_of_peers_uses_sockets() -> None:
     assert users == {"network.py"}
 
 
+def _is_test(path: Path) -> bool:
+    return "test" in path.stem or "muta" in path.stem
+
+
 def test_simulation_has_no_forbidden_imports() -> None:
     """The simulation at level ``raft`` takes its random numbers only from seeds."""
-    paths = sorted((SOURCE / "simulation").glob("*.py"))
+    paths = sorted(each for each in (Path(__file__).parents[1] / "simulation").glob("[a-z]*.py") if not _is_test(each))
     assert len(paths) > 5
     for path in paths:
         roots = {name.split(".")[0] for name in imports(path)}

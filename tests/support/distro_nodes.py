@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core.simulation.links import LinkProfile
-from nacos_core.simulation.node import NodeProfile
-from nacos_core.simulation.nodes.machine import Machine, Process
-from nacos_core.simulation.nodes.network import Wiring
-from nacos_core.simulation.nodes.scheduling import TrioTimeline, run
+from simulation.links import LinkProfile
+from simulation.node import NodeProfile
+from simulation.nodes.machine import Machine, Process
+from simulation.nodes.network import Wiring
+from simulation.nodes.scheduling import TrioTimeline, run
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core.simulation.history import History
+from simulation.history import History
 from support.tools import need
 
 Judge = Callable[[Sequence[History]], list[str]]

@@ -29,7 +29,6 @@ TOOLS: Final = {
     "rollout": "nacos_core.tools.changes.rollout",
     "run": "nacos_core.tools.agents.run",
     "signing-key": "nacos_core.tools.accounts.signing_key",
-    "simulate": "nacos_core.tools.simulate",
     "status": "nacos_core.tools.status",
     "sync": "nacos_core.tools.agents.sync",
     "tls": "nacos_core.tools.encryption.tls",
@@ -69,6 +68,5 @@ SUMMARIES: Final = {
     "restore": "restore a backup into a new data folder, or show its content",
     "doctor": "check why clients cannot use a server, and name the remedy",
     "completion": "print the completion script for bash, zsh or fish",
-    "simulate": "test a simulated cluster; for developers",
 }
 """Summary of each command, in the order of ``--help``. Older names have none."""

@@ -124,7 +124,6 @@ role limit shop 10.0.0.0/8
 role add shop ann
 role remove shop ann
 run --env shop.env --register shop:8080 -- php -S 0.0.0.0:8080
-simulate --seed 7
 status
 status -n shop --context prod
 sync shop.conf --config shop.conf --once

@@ -24,7 +24,7 @@ of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; withou
 generates a password and prints it.
 The commands review and rollout still work: they are older names of parts of changes."""
 _EPILOG_WITHOUT_CORE: Final = """\
-This installation has no Rust core. These commands need it: serve, dev, simulate, restore,
+This installation has no Rust core. These commands need it: serve, dev, restore,
 cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
 
 
@@ -114,7 +114,7 @@ def _guess_command(word: str) -> str:
     if word in options:
         return f"; did you mean nacos-core {options[word]}?"
     below = []
-    for name in sorted(SUMMARIES.keys() - {"serve", "simulate", "dev"}):
+    for name in sorted(SUMMARIES.keys() - {"serve", "dev"}):
         if isinstance(group := import_module(TOOLS[name]).main, Group):
             below += [f"nacos-core {name} {each.name}" for each in group.commands.values() if not each.hidden]
     if exact := [text for text in below if text.endswith(f" {word}")]:

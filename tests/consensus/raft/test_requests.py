@@ -15,7 +15,7 @@ from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.entries import Entry
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
-from nacos_core.simulation.nodes.requests import Requests
+from simulation.nodes.requests import Requests
 from support.raft_cluster import Words
 
 if TYPE_CHECKING:

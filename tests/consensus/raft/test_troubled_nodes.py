@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from nacos_core._core import Log
     from nacos_core.consensus.membership.driver import ClusterDriver
-    from nacos_core.simulation.nodes.machine import Process
+    from simulation.nodes.machine import Process
 
 MEGABYTE = 1_000_000
 

@@ -10,8 +10,8 @@ from nacos_core.consensus.peers import mismatches
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.errors import HandshakeRefused, SettingsError
 from nacos_core.settings import load
-from nacos_core.simulation.nodes.machine import SECRET as OLD
-from nacos_core.simulation.nodes.network import SimulatedNetwork
+from simulation.nodes.machine import SECRET as OLD
+from simulation.nodes.network import SimulatedNetwork
 from support.distro_nodes import NAMES, play
 from support.peers import PeerNode
 

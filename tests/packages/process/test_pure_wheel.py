@@ -162,7 +162,7 @@ for folder in ("client", "integrations", "migration", "seeds", "tools"):
 @pytest.mark.thorough
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
-    of_nodes = {"cli", "dev.command", "program", "dev.server", "cluster.recover", "simulate"}
+    of_nodes = {"cli", "dev.command", "program", "dev.server", "cluster.recover"}
     of_nodes |= {"backup.in_place", "backup.restore", "backup.restore_work"}
     of_templates = {f"client.administration.extraction.{name}" for name in ("extract", "places", "proposals")}
     of_templates.add("client.administration.values")
@@ -299,7 +299,6 @@ def test_command_works(pure: Pure, words: str, printed: str) -> None:
         ("", "nacos-core: a node"),
         ("serve --port 0 --auth on", "nacos-core: a node"),
         ("dev --port 0", "nacos-core: a node"),
-        ("simulate", "nacos-core: a node"),
         ("restore a.backup --inspect", "nacos-core restore: reading a backup"),
         ("cluster recover data --inspect", "nacos-core cluster recover: the data folder of a node"),
         ("cluster set-aside data", "nacos-core cluster set-aside: the data folder of a node"),

@@ -1,6 +1,6 @@
 // A linearizability checker for histories of registers and locks. Each key is checked separately.
 //
-// Each argument is a file with one JSON call per line, as written by nacos_core.simulation. The program prints one line
+// Each argument is a file with one JSON call per line, as written by simulation. The program prints one line
 // per file: "linearizable", "not linearizable: KEY", or "undecided: KEY" after a minute. The exit code is 1 unless all
 // files are linearizable.
 package main

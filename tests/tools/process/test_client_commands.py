@@ -426,19 +426,7 @@ def test_config_get_accepts_a_closed_output_pipe(tool: Tool) -> None:
 
 
 @pytest.mark.thorough
-def test_simulate_accepts_a_closed_output_pipe(tmp_path: Path) -> None:
-    command = [*COMMAND, "simulate", "--trace"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
-        assert process.stdout is not None
-        assert process.stderr is not None
-        process.stdout.readline()
-        process.stdout.close()
-        assert process.stderr.read() == b""
-    assert process.returncode == 0
-
-
-@pytest.mark.thorough
-def test_ctrl_c_ends_reading_stdin_and_a_simulation(tool: Tool) -> None:
+def test_ctrl_c_ends_reading_stdin(tool: Tool) -> None:
     reading = subprocess.Popen(
         [*COMMAND, "config", "set", "a"], env=tool.environment, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     )
@@ -450,10 +438,6 @@ def test_ctrl_c_ends_reading_stdin_and_a_simulation(tool: Tool) -> None:
         lambda: fcntl.ioctl(reading.stdin, termios.FIONREAD, bytes(4)) == bytes(4)
     )  # the command has read the input
     assert interrupt(reading) == (130, "")
-    simulating = tool.start("simulate", "--seeds", "100000")
-    assert simulating.stderr is not None
-    simulating.stderr.read(1)  # the command prints its progress
-    assert interrupt(simulating)[0] == 130
 
 
 def test_commands_need_valid_credentials(start_thread, tmp_path: Path) -> None:

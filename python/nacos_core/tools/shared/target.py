@@ -23,7 +23,7 @@ _COMMAND: Final = re.compile(
     r"|^nacos-core (role|permission|user|token) .+"
 )
 _PLAIN_WORD: Final = re.compile(r"[\w.:/-]+")
-_LOCAL_TOOLS: Final = ("context", "dev", "restore", "simulate")
+_LOCAL_TOOLS: Final = ("context", "dev", "restore")
 """They ask no server, and some of them cannot be imported without the core."""
 _PLACE: Final = ("--namespace", "--group")
 

@@ -1,5 +1,0 @@
-"""Simulation of reviews, rollouts, applies and webhooks: people use the routes of complete nodes during faults."""
-
-from nacos_core.simulation.changes.world import ChangesSimulation
-
-__all__ = ["ChangesSimulation"]

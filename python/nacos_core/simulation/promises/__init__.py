@@ -1,6 +1,0 @@
-"""Simulation of complete nodes from the side of their clients: one long fault, and the promises of promises.md."""
-
-from nacos_core.simulation.promises.episodes import EPISODES
-from nacos_core.simulation.promises.world import PromisesSimulation
-
-__all__ = ["EPISODES", "PromisesSimulation"]
