@@ -57,7 +57,7 @@ def use_quick_hashes() -> None:
     """
     from nacos_core.features.accounts import passwords
 
-    passwords.LOG2_N, passwords.MEMORY_KIB = 8, 64  # type: ignore[misc]
+    passwords.MEMORY_KIB = 64  # type: ignore[misc]
 
 
 def serve(requests: socket.socket) -> None:

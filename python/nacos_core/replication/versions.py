@@ -7,13 +7,13 @@ A new cluster starts at the version of its founders, and older data at ``OLDEST_
 raises the used version by finishing the upgrade. That needs the version on all members, so the log records theirs.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.domain.releases import FIRST_EXPLICIT_VERSION, RELEASES
+from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import ApplyFailed, CommandRefused
 
 VERSION: Final = len(RELEASES) - 1
@@ -77,11 +77,11 @@ def check_members(members: Mapping[str, int | None], needed: int) -> None:
         )
 
 
-def explain_unfinished(needed: int, older: Sequence[str] = ()) -> str:
-    """Return why the commands of a version wait, with the remedy. ``older``: the members that lack it."""
+def explain_unfinished(older: Sequence[str] = ()) -> str:
+    """Return why the commands of this version wait, with the remedy. ``older``: the members that lack it."""
     first = f"upgrade and start {', '.join(older)}, then" if older else "when all members have it,"
     return (
-        f"the upgrade to {RELEASES[needed]} is not finished: {first} run `{FINISH_COMMAND}`. "
+        f"the upgrade to {RELEASES[VERSION]} is not finished: {first} run `{FINISH_COMMAND}`. "
         "That ends the way back to earlier versions"
     )
 
@@ -122,19 +122,6 @@ class VersionState:
     def when_changed(self, observer: Callable[[], None]) -> None:
         """Call ``observer`` after each change."""
         self._observers.append(observer)
-
-    def allows(self, version: int, founding_version: int) -> bool:
-        """Return whether the commands of a version need no further step of the operator."""
-        return version < FIRST_EXPLICIT_VERSION or version <= max(self.used, founding_version)
-
-    def is_common(self, version: int, founding_version: int, member_versions: Iterable[int]) -> bool:
-        """Return whether all members have a version, and none may go back.
-
-        That holds once the log has used it. A cluster that this version has founded needs only its members to have it.
-        """
-        if self.used >= version:
-            return True
-        return founding_version >= version and all(each >= version for each in member_versions)
 
     def save(self) -> SavedVersions:
         """See ``snapshot.Stored``."""

@@ -60,7 +60,7 @@ class _Shared(TypedDict, total=False):
     cluster_secret_overlap: timedelta | str | None
     """Accept the former secret for this time after the first start with both."""
     cluster_tls: Literal["optional", "required"] | None
-    """Encryption between members."""
+    """Encryption between members on one machine."""
     self_heal: bool | None
     """Replace the damaged data of a member by that of the others."""
     distro_connection_grace_ms: int | None

@@ -240,8 +240,8 @@ class Settings:
         "optional",
         parsers.parse_need,
         "optional|required",
-        "encryption between members",
-        more="`required` refuses members that do not encrypt ([tls.md](tls.md#members))",
+        "encryption between members on one machine",
+        more="Members on different machines always encrypt ([tls.md](tls.md#members))",
     )
     election_timeout_ms: int = _CLUSTER.option(
         500,

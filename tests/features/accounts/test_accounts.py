@@ -254,7 +254,7 @@ def test_account_requests_are_validated_before_the_log(accounts: Accounts) -> No
     create, change = service.build_create_user, service.build_set_password
     assert trio.run(create, "bob", "secret") == CreateUser("bob", "hash of 'secret'")
     assert trio.run(change, "nacos", "x") == SetAdministratorPassword(
-        "nacos", "hash of 'x'", accounts.fingerprint("nacos"), bytes(32), is_final=True
+        "nacos", "hash of 'x'", accounts.fingerprint("nacos"), b"", is_final=True
     )
     for ask, arguments, text in [
         (create, ("nacos", "x"), "is the administrator"),

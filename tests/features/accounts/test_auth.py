@@ -57,7 +57,6 @@ def test_password_hashes_are_as_slow_as_recommended() -> None:
     stored = product["hash_password"]("pass:wörd", b"0123456789abcdef")
     of_reference = "$argon2id$v=19$m=12288,t=3,p=1$MDEyMzQ1Njc4OWFiY2RlZg$G6qR7Ottv7V2dJ9F4Mk2FI5EI6zqhxIsmHPpGHQa4r0"
     assert stored == of_reference
-    assert product["hash_for_older_members"]("a", bytes(16)).startswith("scrypt$14$8$5$")
     assert verify_password("pass:wörd", stored)
 
 

@@ -39,7 +39,7 @@ from support.wire.client import call_http
 
 NEWEST = ProlongLocks(1)
 KEY = ("public", "G", "a")
-RELEASED = Path(content.__file__).parent
+RELEASED = Path(content.__file__).parent / "0.7.0" / "new"
 
 
 @pytest.fixture
@@ -69,7 +69,7 @@ def old_founder(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def old_folder(tmp_path: Path) -> Path:
-    return content.unpack(RELEASED / "data.tar.xz", tmp_path)
+    return content.unpack(RELEASED / "plain.tar.xz", tmp_path)
 
 
 @pytest.mark.usefixtures("newest_command")
@@ -184,7 +184,7 @@ def test_manual_lists_each_command_and_field_that_needs_a_version(monkeypatch) -
     tables = runpy.run_path(str(scripts / "tables.py"))
     commands = {tag: each for tag, each in tables["COMMANDS"].items() if each is not FinishUpgrade}
     listed = [tag for patterns in tables["NEWER_COMMANDS"].values() for tag in tables["find_tags"](patterns)]
-    assert {tag for tag, each in commands.items() if each.min_version} <= set(listed)
+    assert sorted(listed) == sorted(tag for tag, each in commands.items() if each.min_version)
     examples = [each for some in tables["NEWER_FIELDS"].values() for each in some]
     shown = {type(each).needed_version for each in examples if each.needed_version()}
     assert shown == {each.needed_version for each in commands.values()} - {Command.needed_version}
@@ -201,7 +201,7 @@ def test_founding_version_survives_changes_of_the_members() -> None:
 
 @pytest.mark.parametrize("is_old", [False, True])
 async def test_restored_backup_needs_the_step_if_its_cluster_did(is_old: bool, tmp_path: Path) -> None:
-    backup = RELEASED / "format-1.backup" if is_old else tmp_path / "backup"
+    backup = RELEASED / "plain.backup" if is_old else tmp_path / "backup"
     if not is_old:
         async with open_node() as node:
             answer = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/core/backup")

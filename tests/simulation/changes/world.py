@@ -55,7 +55,7 @@ class ChangesSimulation(Runner):
 
     def run(self) -> Report:
         """See ``Runner.run``. Passwords get cheap hashes, because the real ones would take most of the time."""
-        with mock.patch.object(passwords, "LOG2_N", 1):
+        with mock.patch.object(passwords, "MEMORY_KIB", 64):
             return super().run()
 
     async def _play(self, cluster: NodesCluster, nursery: trio.Nursery) -> None:

@@ -159,5 +159,5 @@ async def _check_changes(context: Context, missing: list[str]) -> HardeningStep:
 
 def describe_options(context: Context, _: None) -> _Options:
     """Return the options of this member, for a request to any member."""
-    taken = hardening.list_taken(context.settings, is_alone=len(context.cluster.members()) <= 1)
+    taken = hardening.list_taken(context.settings)
     return _Options(checks_applications(context), taken)

@@ -16,7 +16,6 @@ _SESSION_SECONDS_MAX: Final = 3600
 _OPTIONS: Final = {
     "authentication": "--auth on",
     "tls": "--tls-cert and --tls required",
-    "member-tls": "--cluster-tls required",
     "passwords": f"--password-min-length {_PASSWORD_CHARACTERS_MIN} or more",
     "sessions": f"--session-seconds {_SESSION_SECONDS_MAX} or less",
     "console-port": "--console-port",
@@ -25,12 +24,11 @@ _OPTIONS: Final = {
 }
 
 
-def list_taken(settings: "Settings", *, is_alone: bool) -> list[str]:
+def list_taken(settings: "Settings") -> list[str]:
     """Return the names of the steps that the options of one member fulfil."""
     steps = {
         "authentication": settings.auth is True,
         "tls": settings.tls_cert is not None and settings.tls == "required",
-        "member-tls": is_alone or settings.cluster_tls == "required",
         "passwords": settings.password_min_length >= _PASSWORD_CHARACTERS_MIN,
         "sessions": settings.session_seconds <= _SESSION_SECONDS_MAX,
         "console-port": settings.console_port is not None or not settings.console,

@@ -4,11 +4,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.domain.releases import ARGON2_VERSION, OVERLAP_VERSION, RETIRED_VERSION
+from nacos_core.domain.releases import RETIRED_VERSION
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.overlaps import format_utc, name_key
-from nacos_core.features.accounts.passwords import is_argon2
-from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of, md5
@@ -39,9 +37,6 @@ class _OfPassword(_OfUser, frozen=True):
     """A change that stores a hash of ``passwords.py``."""
 
     password_hash: str
-
-    def needed_version(self) -> int:
-        return ARGON2_VERSION if is_argon2(self.password_hash) else self.min_version
 
 
 class _OfBinding(Command, frozen=True):
@@ -127,15 +122,13 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
     """Change the password of the administrator, and end only its own logins."""
 
     need = "nothing"
-    min_version = OVERLAP_VERSION
-    best_version = RETIRED_VERSION
     shown_tag = "administrator.set"
 
     password_hash: str
     replaced: str
     """Refuse the command unless the present password has this fingerprint."""
     spare_key: bytes
-    """Older members can end these logins only with a new key, and a revocation must not wait for an upgrade."""
+    """Empty, and without effect. It keeps its place, because 0.7.0 writes and expects it."""
     is_final: bool = False
     """A person has ordered the change, so no setting of a member may undo it."""
 
@@ -146,16 +139,11 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
         )
         return None
 
-    def for_older_members(self) -> SetAdministrator:
-        return SetAdministrator(self.user, self.password_hash, self.spare_key)
-
 
 class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     """Change the password of a user, and keep the old one and its logins for a time."""
 
     need = "nothing"
-    min_version = OVERLAP_VERSION
-    best_version = RETIRED_VERSION
 
     password_hash: str
     replaced: str
@@ -177,7 +165,6 @@ class RetirePassword(_OfUser, frozen=True, tag="user.retire"):
     """End the old password of a user. The outcome tells whether there was one."""
 
     need = "nothing"
-    min_version = OVERLAP_VERSION
 
     due_ms: int = 0
     """The end of the overlap, if that is the reason."""
@@ -190,7 +177,6 @@ class _OfKey(Command, frozen=True):
     """A change of the keys of tokens."""
 
     need = "nothing"
-    min_version = OVERLAP_VERSION
 
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("user"),)
@@ -235,7 +221,6 @@ class RenewHash(_OfPassword, frozen=True, tag="user.rehash"):
     """Store a hash of the same password in the present scheme. Tokens stay valid."""
 
     need = "nothing"
-    min_version = ARGON2_VERSION
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].renew_hash(self.user, self.password_hash)
@@ -262,7 +247,6 @@ class DisableUser(_OfUser, frozen=True, tag="user.disable"):
     """Refuse the logins and tokens of a user. Refused for an unknown user, and for the last administrator."""
 
     need = "nothing"
-    min_version = 5
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_disabled(self.user, True)
@@ -273,7 +257,6 @@ class EnableUser(_OfUser, frozen=True, tag="user.enable"):
     """Accept a disabled user again."""
 
     need = "nothing"
-    min_version = 5
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_disabled(self.user, False)
@@ -284,7 +267,6 @@ class EndSession(_OfUser, frozen=True, tag="session.end"):
     """Refuse one token of a user."""
 
     need = "nothing"
-    min_version = 5
 
     expires_ms: int
     token_digest: bytes
@@ -298,7 +280,6 @@ class LimitRole(Command, frozen=True, tag="role.limit"):
     """Let the permissions of a role hold only in some networks. Refused if the role does not exist."""
 
     need = "reserve"
-    min_version = 5
 
     role: str
     networks: str
@@ -327,9 +308,6 @@ class BindRole(_OfBinding, frozen=True, tag="role.bind"):
         state[Accounts].bind(self.role, self.user, is_built_in=self.is_built_in)
         return None
 
-    def needed_version(self) -> int:
-        return 1 if self.is_built_in or self.role == ADMINISTRATOR_ROLE else 0
-
 
 class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
     """Remove a role from a user. If ``user`` is empty, remove the role from all users and delete its permissions."""
@@ -355,11 +333,6 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
         state[Accounts].permit(Permission(self.role, self.resource, self.action), creates_role=self.creates_role)
         return None
 
-    def needed_version(self) -> int:
-        if self.action in ("u", "o") or ":value/" in self.resource:
-            return 3
-        return 2 if self.action == "v" else 1 if self.creates_role else 0
-
 
 class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
     """Remove exactly this permission from a role. A missing one has no effect."""
@@ -375,7 +348,6 @@ class AddToken(Command, frozen=True, tag="token.add"):
     """Add an access token, and its role if necessary. Refused if there is a valid token of this name."""
 
     need = "reserve"
-    min_version = 1
 
     name: str
     role: str

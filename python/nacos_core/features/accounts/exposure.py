@@ -17,9 +17,6 @@ class PrepareAdministrator(SetAdministrator, frozen=True, tag="administrator.pre
     min_version = EXPOSURE_VERSION
     shown_tag = "administrator.set"
 
-    def needed_version(self) -> int:
-        return self.min_version
-
     def for_older_members(self) -> SetAdministrator:
         return SetAdministrator(self.user, self.password_hash, self.token_key, self.only_if_none)
 

@@ -5,7 +5,6 @@ from functools import cache, partial
 from typing import Final
 
 from nacos_core.domain.accounts import ADMINISTRATOR
-from nacos_core.domain.releases import OVERLAP_VERSION
 from nacos_core.features.accounts import commands, exposure
 from nacos_core.features.accounts.api import (
     access_tokens,
@@ -25,7 +24,6 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
 from nacos_core.features.accounts.tasks.authentication import make_authenticator
 from nacos_core.features.accounts.tasks.client_logins import list_own_logins
-from nacos_core.features.accounts.tasks.hash_renewal import choose_hash, has_version
 from nacos_core.features.accounts.tasks.last_use import keep_last_uses
 from nacos_core.features.accounts.tasks.overlap_ends import end_overlaps
 from nacos_core.features.accounts.tasks.protection import AUTHENTICATION_TOPIC, Protection
@@ -44,12 +42,11 @@ def _make_authenticator(basis: Basis) -> Guard | None:
 def _open(host: Host) -> None:
     accounts = host.context.state[Accounts]
     host.context.standing.sources.append(lambda: accounts.tokens.find_troubles(host.wall_clock()))
-    runner, choose = SerialRunner(host.run_in_thread), partial(choose_hash, host)
-    host.keep(AccountService(accounts, host.random_bytes, runner, host.settings.password_min_length, choose))
+    runner = SerialRunner(host.run_in_thread)
+    host.keep(AccountService(accounts, host.random_bytes, runner, host.settings.password_min_length))
     host.context.cluster_query.answer(details.TOPIC, partial(details.list_own_uses, host.context))
     host.context.cluster_query.answer(LOGINS_TOPIC, partial(list_own_logins, host.context))
     host.context.cluster_query.answer(rotation.EXPIRY_TOPIC, partial(rotation.tell_latest_expiry, host.context))
-    host.keep(rotation.Upgrade(partial(has_version, host, OVERLAP_VERSION)))
     password = host.keep(
         AdministratorPassword(
             host.settings.admin_password,
@@ -58,7 +55,6 @@ def _open(host: Host) -> None:
             raft=host.raft,
             ask_members=partial(host.context.cluster_query.ask_all, FORMER_TOPIC),
             note_change=partial(_note_new_setting, host.context),
-            choose_hash=choose,
             random_bytes=host.random_bytes,
             run_in_thread=host.run_in_thread,
         )

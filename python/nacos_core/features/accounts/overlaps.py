@@ -13,9 +13,6 @@ FORMER_PASSWORDS_COUNT_MAX: Final = 8
 """Before ``RETIRED_VERSION``. Later versions keep all."""
 SIGNING_MARGIN_MS: Final = 10_000
 """Members sign with the old key until they have applied the rotation."""
-ENDS_ALL_LOGINS: Final = (
-    "until `nacos-core cluster finish-upgrade`, a new password of nacos also ends the logins of all other users"
-)
 
 
 class OldPassword(msgspec.Struct, frozen=True, array_like=True):

@@ -4,24 +4,17 @@ import base64
 import hashlib
 import hmac
 import re
-from collections.abc import Callable
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from nacos_core._core import argon2id
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt, verify_bcrypt
 from nacos_core.replication.commands import encode, md5
 
-Hash: TypeAlias = Callable[[str, bytes], str]
-"""Hashes a password with a new random salt."""
-
 SALT_BYTES: Final = 16
 
-# The costs of both schemes are among those that OWASP's Password Storage Cheat Sheet recommends.
+# These costs are among those that OWASP's Password Storage Cheat Sheet recommends.
 MEMORY_KIB: Final = 12 * 1024
 PASSES: Final = 3
-LOG2_N: Final = 14
-BLOCK_SIZE: Final = 8
-PARALLEL: Final = 5
 
 _HASH_BYTES: Final = 32
 _SCRYPT_BYTES_MAX: Final = 64 * 1024 * 1024
@@ -39,13 +32,6 @@ class Heritage(NamedTuple):
 def hash_password(password: str, salt: bytes) -> str:
     """Hash with Argon2id (RFC 9106), in the usual text form. This takes some ten milliseconds of one processor."""
     return _write_argon2(salt, argon2id(_to_bytes(password), salt, MEMORY_KIB, PASSES))
-
-
-def hash_for_older_members(password: str, salt: bytes) -> str:
-    """Hash with scrypt (RFC 7914). This takes about ten times as long."""
-    digest = _scrypt(password, salt, LOG2_N, BLOCK_SIZE, PARALLEL)
-    costs = f"{LOG2_N}${BLOCK_SIZE}${PARALLEL}"
-    return f"scrypt${costs}${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}"
 
 
 def make_decoy() -> str:

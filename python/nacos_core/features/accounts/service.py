@@ -27,7 +27,7 @@ from nacos_core.features.accounts.commands import (
     UnbindRole,
 )
 from nacos_core.features.accounts.exposure import PrepareAdministrator
-from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, hash_password, verify_password
+from nacos_core.features.accounts.passwords import SALT_BYTES, fingerprint, hash_password, verify_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
 
@@ -52,9 +52,7 @@ class AccountService:
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner",
         password_characters_min: int = 1,
-        choose_hash: Callable[[], Hash] = lambda: hash_password,
     ) -> None:
-        self._choose_hash = choose_hash
         self._password_characters_min = password_characters_min
         self.known = accounts
         """Current accounts."""
@@ -93,8 +91,8 @@ class AccountService:
         """Build the command with which an administrator sets the password of a user."""
         rules.check_password(password, self._password_characters_min)
         if self.known.is_first_administrator(user):
-            password_hash, key = await self._hash(password), self._create_key()
-            return SetAdministratorPassword(user, password_hash, self.known.fingerprint(user), key, is_final=True)
+            password_hash = await self._hash(password)
+            return SetAdministratorPassword(user, password_hash, self.known.fingerprint(user), b"", is_final=True)
         if self.known.password_hash(user) is None:
             raise AccountRefused(f"user {user} not exist!")
         return SetPassword(user, await self._hash(password))
@@ -112,12 +110,9 @@ class AccountService:
             user, present if is_present else await self._hash(password), fingerprint(present), until_ms
         )
 
-    def build_rotate_key(self, until_ms: int, *, is_upgraded: bool) -> RotateSigningKey | SetAdministrator:
-        """Build the command that replaces the key of tokens. The end of a leaked key does not wait for an upgrade."""
-        administrator = self.known.administrator
-        if until_ms or is_upgraded or administrator is None:
-            return RotateSigningKey(self._create_key(), until_ms)
-        return SetAdministrator(administrator.user, administrator.password_hash, self._create_key())
+    def build_rotate_key(self, until_ms: int) -> RotateSigningKey:
+        """Build the command that replaces the key of tokens."""
+        return RotateSigningKey(self._create_key(), until_ms)
 
     async def build_set_own_password(self, user: str, password: str) -> SetPassword:
         """Build the command with which users change their own password.
@@ -183,4 +178,4 @@ class AccountService:
         return self._random_bytes(limits.KEY_BYTES_MIN)
 
     async def _hash(self, password: str) -> str:
-        return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
+        return await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))

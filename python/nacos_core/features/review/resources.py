@@ -54,10 +54,6 @@ class ResourceChange:
         """Return whether clients would notice the change. They get no draft, and nothing of a disabled resource."""
         return self._read_served(self._before) != self._read_served(self._after)
 
-    def moves_public_latest(self) -> bool:
-        """Return whether the change concerns the latest version of a public prompt."""
-        return self._read_public_latest(self._before) != self._read_public_latest(self._after)
-
     def list_edits(self) -> list[Edit]:
         """Return the edit of the resource, then those of the configurations that store an MCP server.
 

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import BASES_VERSION, PLANNED_VERSION, RESOURCES_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_store.state import ChangeStore
@@ -20,9 +19,9 @@ from nacos_core.features.review import planned
 from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.values.state import Values
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Refusal, find_resources, md5, walk
 from nacos_core.replication.era_ids import skip_to_era
-from nacos_core.replication.versions import VersionState
 from nacos_core.results.keys import KeyEdit
 from nacos_core.results.reviews import Stage
 
@@ -49,9 +48,7 @@ class Reach(Enum):
     """The changes of the AI registry that a check of the protections looks at."""
 
     CONFIGURATIONS = auto()
-    """Only those that change configurations. Members of 0.2.0 apply the log in this way."""
-    LATEST_PROMPTS = auto()
-    """Also those of the latest version of any public prompt: all that 0.2.0 has promised to protect."""
+    """Only those that change configurations. Old entries of the log are applied in this way."""
     RESOURCES = auto()
     """All that clients would notice."""
 
@@ -108,7 +105,7 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
     """Of the reviewer, or why a scheduled request was not applied."""
     bytes_count: int = 0
     computed_keys: tuple[Key, ...] = ()
-    """The edits that suit only their base (``bases``). It stays empty before ``BASES_VERSION``."""
+    """The edits that suit only their base (``bases``). It stays empty before ``Rules.knows_bases``."""
     keyed: tuple[Keyed, ...] = ()
     """Those of them that were computed from edits of keys. A closed request has none."""
 
@@ -227,7 +224,7 @@ class Reviews:
     def show_id(self, id: int) -> str:
         """Return the name of a request in a refusal. Members store refusals, so they must agree on the text."""
         record = self._state[ChangeStore].find(f"request-{id}")
-        return record.id if record and self._state[VersionState].used >= BASES_VERSION else f"request {id}"
+        return record.id if record and rules_of(self._state).knows_bases else f"request {id}"
 
     def closed(self) -> list[Request]:
         """Return the closed requests in the order in which they were closed."""
@@ -264,7 +261,7 @@ class Reviews:
         Args:
             beside: another request that is about to be stored.
         """
-        if not request.at_ms or self._state[VersionState].used < PLANNED_VERSION:
+        if not request.at_ms or not rules_of(self._state).builds_on_schedules:
             return {}
         keys = planned.list_used_keys(request.edits)
         others = (self._requests | ({beside.id: beside} if beside else {})).values()
@@ -319,7 +316,7 @@ class Reviews:
         if behind := {each.keyed.key for each in self.list_behind(request, is_due=is_due, beside=beside)}:
             stored = [each for each in stored if each.key not in behind]
             edits = [each for each in edits if each.key not in behind]
-        if request.at_ms and self._state[VersionState].used >= PLANNED_VERSION:
+        if request.at_ms and rules_of(self._state).builds_on_schedules:
             for each in (stored, edits):  # a projection has the templates of a value in another order
                 each.sort(key=lambda it: (it.key, it.release))
         return len(edits) != len(stored) or any(map(_differs, stored, edits, strict=True))
@@ -348,7 +345,7 @@ class Reviews:
             if protection is not None and resource.kind == CONFIGURATION and resource.group not in protection.groups:
                 blocking[resource.namespace] = protection
         if reach is None:
-            is_upgraded = self._state[VersionState].used >= RESOURCES_VERSION
+            is_upgraded = rules_of(self._state).reviews_resources
             reach = Reach.RESOURCES if is_upgraded else Reach.CONFIGURATIONS
         for each in walk(command, self._state, stop=needs_no_review):
             if isinstance(each, ChangeResource) and self._covers_resource(each, reach):
@@ -362,8 +359,6 @@ class Reviews:
         change = ResourceChange(self._state, command)
         if change.is_outdated or change.exempting_group in protection.groups:
             return False
-        if reach is Reach.LATEST_PROMPTS:
-            return change.moves_public_latest()
         is_covered = change.is_of_public_prompt or command.namespace in self.protected_registries
         return is_covered and change.concerns_clients()
 

@@ -164,4 +164,4 @@ def test_doctor_names_the_missing_steps(accounts, commands):
     accounts.add("ann", dev="w")
     printed = commands.run("doctor", "--security", "--json")
     done = [each["name"] for each in json.loads(printed.out) if each["isDone"]]
-    assert (printed.code, done) == (1, ["authentication", "member-tls", "sessions", "overlaps"])
+    assert (printed.code, done) == (1, ["authentication", "sessions", "overlaps"])

@@ -1,6 +1,5 @@
 """Endpoints that change passwords and the key of tokens with an overlap, and show who uses them. Nacos has none."""
 
-from collections.abc import Callable
 from typing import Final, cast, get_args
 
 import msgspec
@@ -19,7 +18,7 @@ from nacos_core.features.accounts.commands import (
     SetPassword,
 )
 from nacos_core.features.accounts.login_report import LOGINS_TOPIC, SETTING_TOPIC, LoginQuestion, Scope, build_report
-from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS, SIGNING_MARGIN_MS
+from nacos_core.features.accounts.overlaps import SIGNING_MARGIN_MS
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
@@ -36,12 +35,6 @@ from nacos_core.server.receipts import Draft
 _PATH: Final = "/nacos/v3/auth"
 
 EXPIRY_TOPIC: Final = json_topic_without_question("latest-expiry", int)
-
-
-class Upgrade(msgspec.Struct):
-    """Tells whether the cluster can keep old passwords and keys."""
-
-    is_finished: Callable[[], bool]
 
 
 class RotatedPassword(NewPassword):
@@ -79,7 +72,7 @@ async def rotate_signing_key(call: Call, asked: RotatedKey) -> Overlap:
     if not asked.is_now:
         answers = await context.cluster_query.ask_all(EXPIRY_TOPIC, None)
         until_ms = max(answers.by_address.values()) + SIGNING_MARGIN_MS
-    command = context.own(AccountService).build_rotate_key(until_ms, is_upgraded=context.own(Upgrade).is_finished())
+    command = context.own(AccountService).build_rotate_key(until_ms)
     await context.writes.apply(command, call.request)
     return Overlap("", until_ms or context.wall_clock())
 
@@ -108,8 +101,6 @@ async def report_logins(call: Call, asked: ListedLogins) -> LoginReport:
     question = LoginQuestion(cast("Scope", asked.scope or "old"), asked.user, asked.namespace)
     if asked.user:
         _check_exists(context, asked.user)
-    if question[:2] == ("password", ADMINISTRATOR) and not context.own(Upgrade).is_finished():
-        question, warnings = LoginQuestion("key"), [ENDS_ALL_LOGINS]
     overlaps = question.select(accounts.list_overlaps(context.wall_clock()))
     if accounts.administrator is None or (question.scope.startswith("old") and not overlaps):
         return LoginReport()
@@ -127,9 +118,9 @@ async def warn_of_cut_off(context: Context, draft: Draft) -> list[str]:
     user = next((it.user for it in draft.commands if isinstance(it, SetPassword | SetAdministratorPassword)), "")
     if not user or not may_read_all(context, draft.request):
         return []
-    warnings = [ENDS_ALL_LOGINS] if user == ADMINISTRATOR and not context.own(Upgrade).is_finished() else []
+    warnings: list[str] = []
     with trio.move_on_after(draft.wait_seconds):
-        answers = await context.cluster_query.ask_all(LOGINS_TOPIC, LoginQuestion("ended", "" if warnings else user))
+        answers = await context.cluster_query.ask_all(LOGINS_TOPIC, LoginQuestion("ended", user))
         found = build_report([], answers.by_address, answers.missing)
         for it in found.clients:
             if it.is_active:

@@ -11,9 +11,9 @@ import trio
 from nacos_core import limits
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import CommandRefused, NotReady, OutcomeUnknown
+from nacos_core.features.accounts import passwords
 from nacos_core.features.accounts.commands import EnableUser, SetAdministrator, SetAdministratorPassword
-from nacos_core.features.accounts.overlaps import ENDS_ALL_LOGINS
-from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, fingerprint, verify_password
+from nacos_core.features.accounts.passwords import SALT_BYTES, fingerprint, verify_password
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.answers import Answers
@@ -52,7 +52,6 @@ class AdministratorPassword:
         raft: "RaftDriver",
         ask_members: Callable[[str], Awaitable["Answers[bool]"]],
         note_change: Callable[[], None],
-        choose_hash: Callable[[], Hash],
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
@@ -66,7 +65,6 @@ class AdministratorPassword:
         self._accounts = accounts
         self._proposer = proposer
         self._raft, self._replica = raft, raft.replica
-        self._choose_hash = choose_hash
         self._random_bytes = random_bytes
         self._run_in_thread = run_in_thread
 
@@ -136,17 +134,15 @@ class AdministratorPassword:
         return True
 
     async def _replace(self, password: str, stored: str) -> None:
-        password_hash, spare_key = await self._hash(password), self._random_bytes(limits.KEY_BYTES_MIN)
+        password_hash = await self._hash(password)
         if ADMINISTRATOR in self._accounts.disabled:  # the way back in, if the other administrators are lost
             await self._proposer.apply(EnableUser(ADMINISTRATOR))
             _logger.warning("enabled the user %s again, because NACOS_CORE_ADMIN_PASSWORD has changed", ADMINISTRATOR)
-        await self._proposer.apply(SetAdministratorPassword(ADMINISTRATOR, password_hash, stored, spare_key))
+        await self._proposer.apply(SetAdministratorPassword(ADMINISTRATOR, password_hash, stored, b""))
         self._note_change()
-        if self._accounts.administrator is not None and self._accounts.administrator.token_key == spare_key:
-            _logger.warning("%s; `nacos-core status` names the applications to restart", ENDS_ALL_LOGINS)
 
     async def _hash(self, password: str) -> str:
-        return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
+        return await self._run_in_thread(passwords.hash_password, password, self._random_bytes(SALT_BYTES))
 
     async def _is_given(self, password_hash: str) -> bool:
         if password_hash not in self._matches:

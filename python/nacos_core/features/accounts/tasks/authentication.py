@@ -22,7 +22,7 @@ from nacos_core.features.accounts.login_uses import ACTIVE_MS, RECHECK_MS, Login
 from nacos_core.features.accounts.overlaps import Login
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.sessions import EndedSessions
-from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal, uses_argon2
+from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
 from nacos_core.features.accounts.tasks.logins import Logins
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, Claims, TokenRefused, Tokens, read_claims
@@ -473,7 +473,6 @@ def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
         nursery=nursery,
         accounts=accounts,
         process_events=basis.process_events,
-        uses_argon2=partial(uses_argon2, basis),
         record_wait=partial(basis.stalls.record_delay, PASSWORD_CHECKS, is_specific=False),
         run_in_thread=basis.run_in_thread,
     )

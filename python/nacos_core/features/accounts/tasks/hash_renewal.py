@@ -1,16 +1,14 @@
-"""Chooses the scheme of new password hashes, and replaces older hashes after their users have logged in."""
+"""Replaces password hashes of older schemes after their users have logged in."""
 
 import logging
 from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core.domain.releases import ARGON2_VERSION
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts import passwords
 from nacos_core.features.accounts.commands import RenewHash
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
@@ -18,26 +16,6 @@ if TYPE_CHECKING:
     from nacos_core.server.feature import Basis
 
 _logger = logging.getLogger("nacos_core")
-
-
-def uses_argon2(basis: "Basis") -> bool:
-    """Return whether the log takes such a hash now."""
-    return has_version(basis, ARGON2_VERSION)
-
-
-def has_version(basis: "Basis", version: int) -> bool:
-    """Return whether the log takes the commands of a version. A new cluster must first have seen all its members."""
-    versions, configuration = basis.state[VersionState], basis.raft.replica.machine.state.configuration
-    if configuration is None:
-        return versions.used >= version
-    members = configuration.members if len(configuration.members) > 1 else ()  # a single one is this program
-    seen = [versions.recorded.get(each.node_id, 0) for each in members]
-    return versions.is_common(version, configuration.founding_version, seen)
-
-
-def choose_hash(basis: "Basis") -> passwords.Hash:
-    """Return the best scheme that all members can verify."""
-    return passwords.hash_password if uses_argon2(basis) else passwords.hash_for_older_members
 
 
 class HashRenewal:
@@ -53,7 +31,7 @@ class HashRenewal:
         """Renew the hash of a correct password, if it is old. After a failure it stays until the next login."""
         accounts = self._basis.state[Accounts]
         stored = accounts.password_hash(login.user) if accounts.old_key is None else None
-        if stored and not passwords.is_argon2(stored) and login.user not in self._users and uses_argon2(self._basis):
+        if stored and not passwords.is_argon2(stored) and login.user not in self._users:
             self._users.add(login.user)
             self._basis.tasks("logins").start_soon(self._renew, login, stored)
 

@@ -34,7 +34,6 @@ class Logins:
         nursery: "Starter",
         accounts: "Accounts",
         process_events: Callable[[], None],
-        uses_argon2: Callable[[], bool] = lambda: True,
         record_wait: Callable[[float, float], None] = lambda started, ended: None,
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
@@ -42,7 +41,6 @@ class Logins:
         self._accounts = accounts
         self._process_events = process_events
         self._run_in_thread = run_in_thread
-        self._uses_argon2 = uses_argon2
         self._record_wait = record_wait
         threads_count = min(PLATFORM.processors_count(), memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
         self._limiter = trio.CapacityLimiter(max(1, threads_count))
@@ -78,13 +76,10 @@ class Logins:
 
     async def _check(self, login: "Password", complete: Callable[[str], None]) -> None:
         try:
-            administrator = self._accounts.administrator
-            assert administrator is not None, "checked before the task was started"
             hashes, matched = self._accounts.list_hashes(login.user), ""
             # Hash for unknown users as well, so that the response time does not reveal which users exist.
-            decoy = make_decoy() if self._uses_argon2() else administrator.password_hash
             async with self._limiter:
-                for stored in hashes or [decoy]:
+                for stored in hashes or [make_decoy()]:
                     if await self._run_in_thread(verify_password, login.password, stored, abandon_on_cancel=True):
                         matched = fingerprint(stored) if hashes else ""
                         break

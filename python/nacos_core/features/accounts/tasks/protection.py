@@ -14,7 +14,7 @@ from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.features.accounts.exposure import NoteRun, ReplaceExposedKey
 from nacos_core.features.accounts.overlaps import SIGNING_MARGIN_MS
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.accounts.tasks.hash_renewal import has_version
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
 from nacos_core.system.troubles import Trouble
 
@@ -89,7 +89,11 @@ class Protection:
 
     async def _record(self) -> None:
         host, accounts = self._host, self._accounts
-        if accounts.administrator is None or self._is_refusing or not has_version(host, EXPOSURE_VERSION):
+        if (
+            accounts.administrator is None
+            or self._is_refusing
+            or host.context.state[VersionState].used < EXPOSURE_VERSION
+        ):
             return
         with suppress(NacosCoreError):  # the next turn tries again
             if accounts.is_only_prepared if self._auth else not accounts.is_key_exposed:

@@ -127,7 +127,7 @@ def _state(context: Context) -> dict[str, str | None]:
     settings = context.settings
     is_upgraded = max(context.state[VersionState].used, context.cluster.founding_version) == VERSION
     return {
-        **({} if is_upgraded else {"unfinished_upgrade": explain_unfinished(VERSION)}),
+        **({} if is_upgraded else {"unfinished_upgrade": explain_unfinished()}),
         "version": context.version,
         "startup_mode": _mode(context),
         "function_mode": None,

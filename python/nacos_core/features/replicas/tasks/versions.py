@@ -97,7 +97,7 @@ class Versions:
             return versions.encode_mark(needed, commands.encode(command))
         if (older := command.for_older_members()) is not None:
             return self.encode(older)
-        reason = versions.explain_unfinished(versions.VERSION, versions.find_older(self.by_address(), versions.VERSION))
+        reason = versions.explain_unfinished(versions.find_older(self.by_address(), versions.VERSION))
         raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
 
     async def begin(self) -> bool:
