@@ -17,7 +17,8 @@ from nacos_core.consensus.membership.topics import JsonAnswer
 from nacos_core.features.access import api as access
 from nacos_core.features.access.sightings import MemberPart
 from nacos_core.features.accounts import login_report
-from nacos_core.features.accounts.api import details, rotation
+from nacos_core.features.accounts.api import details, revocations, rotation
+from nacos_core.features.accounts.tasks import protection
 from nacos_core.features.ai.api import endpoints as mcp
 from nacos_core.features.audit import api as audit
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
@@ -149,6 +150,9 @@ CASES = [
     in_json(audit.REACH_TOPIC, "audit-reach", (None, "null"), (0, "0")),
     in_json(rotation.EXPIRY_TOPIC, "latest-expiry", (None, "null"), (1, "1")),
     in_json(login_report.SETTING_TOPIC, "administrator-setting", ("f", '"f"'), (False, "false")),
+    in_json(login_report.FORMER_TOPIC, "administrator-former", ("f", '"f"'), (True, "true")),
+    in_json(revocations.APPLIED_TOPIC, "has-applied", (7, "7"), (False, "false")),
+    in_json(protection.AUTHENTICATION_TOPIC, "has-authentication", (None, "null"), (False, "false")),
     in_json(
         login_report.LOGINS_TOPIC,
         "logins",
