@@ -16,7 +16,6 @@ __all__ = [
     "DISTRO_NODES_COUNT",
     "FAILURE_FIELDS",
     "GRAYS_PER_CONFIG_COUNT_MAX",
-    "HISTORY_BYTES_MAX",
     "HISTORY_EVENTS_PER_KEY_MAX",
     "HISTORY_KEEP_COUNT",
     "INPUT_BYTES_MAX",
@@ -104,8 +103,7 @@ GRAYS_PER_CONFIG_COUNT_MAX: int
 HISTORY_KEEP_COUNT: int
 """Number of history events kept per existing configuration, regardless of age."""
 HISTORY_EVENTS_PER_KEY_MAX: int
-HISTORY_BYTES_MAX: int
-"""These two limits hold until `Configs.make_history_last`."""
+"""This limit holds until `Configs.make_history_last`."""
 NAMESPACE_CHARACTERS_MAX: int
 DELETE_TIMEOUT_MS_DEFAULT: int
 DISTRO_NODES_COUNT: int
@@ -1049,13 +1047,10 @@ class Naming:
         """Check an instance before a proposal. Raise the errors of `apply_persistent`."""
     def check_instance(self, namespace: str, group: str, service: str, instance: bytes) -> None:
         """Check an instance as a registration would. Raise the errors of `apply_persistent`."""
-    def set_admission(self, metadata_characters_max: int, takes_wide: bool) -> None:
+    def set_admission(self, metadata_characters_max: int) -> None:
         """Set which registrations this node accepts."""
     def set_wide_overlays(self, is_wide: bool) -> None:
-        """Set whether the log may give an instance more metadata than members before 0.6.0 allow."""
-    @staticmethod
-    def is_wide(namespace: str, group: str, service: str, json: bytes) -> bool:
-        """Return whether members before 0.6.0 refuse a command with this instance or metadata change, if any."""
+        """Set whether the log may give an instance more metadata than the rules before 0.6.0 allow."""
     def service_info(
         self,
         namespace: str,
@@ -1459,9 +1454,6 @@ class Configs:
         """Go back from the event `last_id` over at most `count_max` of these namespaces. Return the next id, or 0."""
     def make_history_last(self) -> None:
         """End the fixed limits of the history, and pack its old versions."""
-    @property
-    def longest_history_count(self) -> int:
-        """The most events that a config has had after a change. Members may differ in it."""
     def forget_events(self, ids: list[int]) -> list[tuple[tuple[str, str, str], str, int]]:
         """Remove events. Return their keys and users, each with the time of the latest removed event."""
     def count_old_history(self, before_ms: int, keep_count: int, after_id: int, scan_count: int) -> tuple[int, int]:

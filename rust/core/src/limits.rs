@@ -130,7 +130,7 @@ pub const IP_CHARACTERS_MAX: usize = 128;
 pub const INSTANCE_ID_CHARACTERS_MAX: usize = 1024;
 /// Maximum total length of all keys and values in the metadata of one instance. A setting lowers it.
 pub const METADATA_CHARACTERS_MAX: usize = 160 * 1024;
-/// The same for members before 0.6.0, and for a change of many instances at once.
+/// The same for old entries of the log, and for a change of many instances at once.
 pub const NARROW_METADATA_CHARACTERS_MAX: usize = 1024;
 /// In the budget for instances, longer metadata counts as one instance for each part of this size.
 pub const METADATA_BYTES_PER_INSTANCE: usize = 512;

@@ -459,11 +459,6 @@ impl Configs {
         self.lock().configs_mut().make_history_last();
     }
 
-    #[getter]
-    fn longest_history_count(&self) -> usize {
-        self.lock().configs().longest_history_count()
-    }
-
     fn forget_events<'py>(&self, py: Python<'py>, ids: Vec<u64>) -> PyResult<Bound<'py, PyList>> {
         let forgotten = self.lock().configs_mut().forget_events(&ids);
         PyList::new(py, forgotten.iter().map(|((key, user), latest_ms)| (key.parts(), user, latest_ms)))

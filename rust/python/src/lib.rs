@@ -108,7 +108,6 @@ mod _core {
         module.add("DELETE_TIMEOUT_MS_DEFAULT", limits::DELETE_TIMEOUT_MS_DEFAULT)?;
         module.add("DISTRO_NODES_COUNT", limits::DISTRO_NODES_COUNT)?;
         module.add("GRAYS_PER_CONFIG_COUNT_MAX", limits::GRAYS_PER_CONFIG_COUNT_MAX)?;
-        module.add("HISTORY_BYTES_MAX", limits::HISTORY_BYTES_MAX)?;
         module.add("HISTORY_EVENTS_PER_KEY_MAX", limits::HISTORY_EVENTS_PER_KEY_MAX)?;
         module.add("HISTORY_KEEP_COUNT", limits::HISTORY_KEEP_COUNT)
     }

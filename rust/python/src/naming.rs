@@ -204,18 +204,13 @@ impl Naming {
         self.lock().registry_mut().overlay_characters_max = if is_wide { WIDE } else { NARROW };
     }
 
-    fn set_admission(&self, metadata_characters_max: usize, takes_wide: bool) {
-        self.lock().set_admission(serve::Admission { metadata_characters_max, takes_wide });
+    fn set_admission(&self, metadata_characters_max: usize) {
+        self.lock().set_admission(serve::Admission { metadata_characters_max });
     }
 
     fn check_instance(&self, namespace: &str, group: &str, service: &str, instance: &[u8]) -> PyResult<()> {
         let name = self::service((namespace, group, service))?;
         self.lock().check_instance(&name, instance).map_err(|error| errors::apply(&error))
-    }
-
-    #[staticmethod]
-    fn is_wide(namespace: &str, group: &str, service: &str, json: &[u8]) -> bool {
-        serve::Hub::is_wide((namespace, group, service), json)
     }
 
     fn expired_metadata(&self, now_ms: u64, after_ms: u64, sees_all: bool) -> Vec<ExpiredMetadata> {

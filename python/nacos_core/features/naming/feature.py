@@ -71,7 +71,7 @@ def _open(host: Host) -> None:
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
-    host.hub.naming.set_admission(host.settings.metadata_max_length, True)
+    host.hub.naming.set_admission(host.settings.metadata_max_length)
     context.cluster_query.answer(DRAIN, partial(drain.answer_member, context))
     if reach := host.keep(_find_reach(host.settings)):
         checks = HealthChecks(

@@ -58,8 +58,6 @@ const NO_EVENTS: &VecDeque<Event> = &VecDeque::new();
 pub(super) struct History {
     pub last_id: u64,
     pub is_lasting: bool,
-    /// The most events that a key has had after a change. It is not part of the replicated state.
-    pub longest_count: usize,
     /// Last event that the size limit has scanned.
     pub scanned_to_id: u64,
     /// Number of the entry of each event, by event id.
@@ -75,7 +73,6 @@ impl Default for History {
         Self {
             last_id: 0,
             is_lasting: false,
-            longest_count: 0,
             scanned_to_id: 0,
             index: BTreeMap::new(),
             bytes: 0,
@@ -177,7 +174,6 @@ impl Configs {
         let events = self.entries[at].history.get_or_insert_with(|| Arc::new(VecDeque::with_capacity(1)));
         let events = Arc::make_mut(events);
         events.push_back(event);
-        self.history.longest_count = self.history.longest_count.max(events.len());
         if self.history.is_lasting {
             packing::pack(events, events.len() - 1);
         } else if events.len() > HISTORY_EVENTS_PER_KEY_MAX {
@@ -197,11 +193,6 @@ impl Configs {
             let events = Arc::make_mut(events);
             (0..events.len()).for_each(|at| packing::pack(events, at));
         }
-    }
-
-    /// Return the most events that a key has had after a change.
-    pub fn longest_history_count(&self) -> usize {
-        self.history.longest_count
     }
 
     /// Return an id that no event will get. Changes and events are numbered together.

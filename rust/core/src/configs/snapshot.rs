@@ -104,7 +104,6 @@ impl Configs {
         self.history = History {
             last_id: configs.last_id,
             is_lasting: configs.is_lasting,
-            longest_count: 0,
             scanned_to_id: configs.scanned_to_id,
             index: configs.events.into_iter().map(|(event_id, at)| (event_id, ids[at])).collect(),
             bytes: configs.history_bytes,

@@ -37,10 +37,6 @@ pub enum InputError {
     Metadata(String),
     #[error("Param '{name}' is illegal, it should be {wanted}.")]
     Value { name: &'static str, wanted: &'static str },
-    #[error(
-        "Param '{0}' is illegal for members before 0.6.0: upgrade all, and run `nacos-core cluster finish-upgrade`."
-    )]
-    NeedsUpgrade(&'static str),
     #[error("The instance is still registered: {0}.")]
     NotRemovable(&'static str),
     #[error("Unsupported request type {0}")]
@@ -145,7 +141,7 @@ impl InstanceInput<'_> {
 }
 
 impl InstanceInput<'_> {
-    pub(crate) fn collect_metadata(&self) -> Metadata {
+    fn collect_metadata(&self) -> Metadata {
         let pairs = self.metadata.iter().flatten();
         pairs.filter_map(|(name, value)| value.as_deref().map(|value| (&**name, value))).collect()
     }
