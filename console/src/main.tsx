@@ -6,7 +6,7 @@ import { toastError } from "./components/dialog";
 import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
-import { type ApiError, useForce, useReceipts, useReview } from "./api/client";
+import { type ApiError, useObjections, useReceipts, useReview } from "./api/client";
 import { START } from "./views";
 import "./styles/base.css";
 import "./styles/components.css";
@@ -26,7 +26,7 @@ function Root() {
 }
 
 useReview(async (...given) => (await import("./views/publish/offer")).offerReview(...given));
-useForce(async (refusal) => (await import("./views/values/force")).offerForce(refusal));
+useObjections(async (objections) => (await import("./views/objections/objections")).askAbout(objections));
 useReceipts((receipt) => void import("./views/meetings/receipt").then((loaded) => loaded.showReceipt(receipt)).catch(toastError));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();

@@ -143,7 +143,9 @@ def test_overtaken_change_names_the_obstacle(node: NodeProcess, open_view: OpenV
 
 
 def test_released_id_opens_the_change_and_shows_its_one_id(node: NodeProcess, open_view: OpenView) -> None:
-    made = User(node.port, "").do("POST", VALUE, namespaceId=phrases.unique("ids"), name="host", value="db1")
+    made = User(node.port, "").do(
+        "POST", VALUE, force="unknown-namespace", namespaceId=phrases.unique("ids"), name="host", value="db1"
+    )
     page = open_view(f"change?id=apply-{made['applyId']}")
     expect(page.locator("dd code")).to_have_text(made["changeId"])
     expect(page.get_by_label("After")).to_have_text("db1")
@@ -151,7 +153,9 @@ def test_released_id_opens_the_change_and_shows_its_one_id(node: NodeProcess, op
 
 def test_hidden_value_says_so_before_and_after_its_change(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("hidden")
-    call_http(node.port, "POST", VALUE, form={"namespaceId": namespace, "name": "host", "value": "db1"})
+    call_http(
+        node.port, "POST", VALUE, form={"namespaceId": namespace, "name": "host", "value": "db1", "force": "true"}
+    )
     publish(node, namespace, "a.yaml", "host: ${{ host }}", values="true")
     publish(node, namespace, "a.yaml", "host: fixed", values="true", grayPercent="100")
     warning = "Clients of the gray release percent will not get this change"
@@ -228,7 +232,11 @@ def test_rollout_is_aborted_from_its_link(guarded: NodeProcess, accounts: Accoun
 
 def test_note_of_a_reviewed_value_is_translated(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
     value = {"namespaceId": phrases.unique("prod"), "name": "host", "value": "db1"}
-    id = id_of(User(guarded.port, accounts.token).ask("POST", VALUE, **value, review="open", changeMessage="新主机"))
+    id = id_of(
+        User(guarded.port, accounts.token).ask(
+            "POST", VALUE, force="unknown-namespace", **value, review="open", changeMessage="新主机"
+        )
+    )
     page = open_view(f"review?id={id}", guarded)
     log_in(page, "nacos", ADMINISTRATOR_PASSWORD)
     page.get_by_role("button", name="切换到中文").click()

@@ -96,30 +96,32 @@ def test_configuration_is_edited_reviewed_and_published(node: NodeProcess, open_
 @pytest.mark.parametrize(
     ("name", "content", "problem"),
     [
-        ("a.yaml", "a: 1\na: 2", "YAML, line 2: Map keys must be unique"),
-        ("a.json", '{"a": 1,}', "JSON, line 1"),
-        ("a.toml", "a = 1\nb =", "TOML, line 2"),
-        ("a.xml", "<a>\n</b>", "XML, line 2"),
-        ("a.properties", "a=1\nb=\\u12x", "Properties, line 2"),
+        ("a.yaml", "a: 1\na: 2", "yaml"),
+        ("a.json", '{"a": 1,}', "json"),
+        ("a.toml", "a = 1\nb =", "toml"),
+        ("a.xml", "<a>\n</b>", "xml"),
+        ("a.properties", "a=1\nb=\\u12x", "properties"),
     ],
 )
 def test_syntax_error_is_named_before_publication(
     node: NodeProcess, open_view: OpenView, name: str, content: str, problem: str
 ) -> None:
     namespace = phrases.unique("invalid")
-    publish(node, namespace, name, content, type=name.partition(".")[2])
+    publish(node, namespace, name, {"xml": "<a/>", "toml": "a = 1"}.get(problem, "{}"), type=problem)
     page = open_view(f"config?namespace={namespace}&group=G&name={name}")
+    page.get_by_role("textbox", name="Content").click()
+    page.keyboard.press("Control+A")
+    page.keyboard.press("Delete")
+    page.keyboard.insert_text(content)
     expect(page.locator(".cm-lint-marker-error")).to_be_visible()
-    page.get_by_text("Attributes").click()
-    page.get_by_label("Description").fill("changed")
     page.get_by_role("button", name="Review and publish").click()
-    expect(page.get_by_role("alert")).to_contain_text(f"This is not valid {problem}")
+    expect(page.get_by_role("alert")).to_contain_text(f"{name} is not valid {problem}")
     expect(page.locator("dialog footer button")).to_have_text(["Cancel", "Publish anyway"])
     expect(page.get_by_role("button", name="Cancel")).to_be_focused()
 
 
 def test_configuration_is_created(node: NodeProcess, open_view: OpenView) -> None:
-    namespace = phrases.unique("new")
+    publish(node, namespace := phrases.unique("new"), "old.yaml")
     page = open_view(f"configs?namespace={namespace}")
     page.get_by_role("link", name="New configuration").click()
     page.get_by_label("Name", exact=True).fill("new.json")
@@ -188,7 +190,7 @@ def test_encrypted_content_is_explained_and_stays_encrypted(node: NodeProcess, o
 @pytest.mark.parametrize(
     ("validation", "type", "state"),
     [
-        (None, "yaml", "Not enforced This node checks no contents"),
+        (None, "yaml", "Enforced This node refuses"),
         ("error", "yaml", "Enforced This node refuses"),
         ("error", "properties", "Not enforced Schemas do not apply to the type Properties"),
     ],

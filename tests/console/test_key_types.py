@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, get_args
+from typing import TYPE_CHECKING, get_args
 
 import pytest
 import yaml
@@ -21,7 +21,7 @@ from nacos_core.results.keys import WarningCode
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page, Route
+    from playwright.sync_api import Locator, Page
 
     from console.conftest import OpenView
     from support.node_process import NodeProcess
@@ -161,7 +161,7 @@ def test_change_of_a_type_is_asked_in_chinese(node: NodeProcess, open_view: Open
     page.locator("input[type=datetime-local]").fill(f"{datetime.now() + timedelta(days=3):%Y-%m-%dT%H:%M}")
     page.get_by_label("变更说明").fill("at night")
     page.get_by_role("button", name="仍然").click()
-    expect(page.locator(".toast.warn")).to_contain_text("pool 的类型将从数字变为文本。")
+    expect(page.locator(".toast.warn")).to_contain_text("cache 的类型将从文本变为布尔值。")
     expect(page.locator("pre .added")).to_have_text(["+cache: true", "+pool: 1O"])
 
 
@@ -179,33 +179,6 @@ def test_other_spelling_of_a_name_is_asked(
         button(page, "Add it as a key of its own").click()
     content = finish(page, node, namespace, "Publish" if is_exact else "Publish anyway")
     assert yaml.safe_load(content) == yaml.safe_load(CONTENT) | wanted
-
-
-def test_table_works_with_the_answers_of_0_6(node: NodeProcess, open_view: OpenView) -> None:
-    sent: list[Any] = []
-
-    def strip(route: Route) -> None:
-        answer = route.fetch().json()
-        answer["data"].pop("codedWarnings", None)
-        for each in answer["data"].get("keys", ()):
-            del each["typed"], each["comment"]
-        sent.extend([route.request.post_data_json] if route.request.method == "POST" else [])
-        route.fulfill(json=answer)
-
-    page, namespace = open_keys(node, open_view, CONTENT)
-    with page.route(re.compile(r"/cs/config/key(/list)?\?"), strip):
-        page.reload()
-        page.get_by_role("switch").click()
-        page.get_by_label("Value of pool").fill("many")
-        button(page, "Edit ports").click()
-        expect(page.get_by_label("Type").get_by_role("option")).to_have_count(3)
-        page.get_by_label("Value", exact=True).fill("[80]")
-        button(page, "Add to the draft").click()
-        expect(review(page)).to_contain_text("the type of pool changes")
-        read = yaml.safe_load(finish(page, node, namespace))
-        expect(row(page, "pool")).to_contain_text(re.compile("Text.*now"))  # the last request is answered
-    assert (read["debug"], read["pool"], read["ports"]) == (False, "many", [80])
-    assert {name for each in sent for name in each} == {"edits", "expected"}
 
 
 def test_toml_has_switches_and_items(node: NodeProcess, open_view: OpenView) -> None:

@@ -77,7 +77,7 @@ def test_editor_names_the_schedule_before_and_after(
     with page.context.expect_page() as opened:
         dialog.get_by_role("link", name=id).click()
     expect(opened.value.get_by_text("tonight")).to_be_visible()
-    button(page, "Publish").click()
+    button(page, "Publish anyway").click()
     expect(receipt(page)).to_contain_text(f"This change outdates {id}")
     assert accessibility_errors(page) == []
 
@@ -88,7 +88,7 @@ def test_change_that_opens_meanwhile_needs_a_second_click(
     page = open_view(f"config?namespace={namespace}&group=G&name={NAME}")
     with page.expect_response("**/change/forecast?*"):
         button(page, "Delete").click()
-    id = client.config.set(NAME, "pool: 30\n", group="G", steps=SLOWLY).id
+    id = client.config.set(NAME, "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     dialog = page.get_by_role("dialog")
     dialog.get_by_role("button", name="Delete").click()
     expect(dialog).to_contain_text("Nothing was changed yet")
@@ -101,7 +101,7 @@ def test_change_that_opens_meanwhile_needs_a_second_click(
 def test_editor_announces_the_refusal_during_a_rollout(
     client: BlockingClient, namespace: str, open_view: OpenView
 ) -> None:
-    id = client.config.set(NAME, "pool: 30\n", group="G", steps=SLOWLY).id
+    id = client.config.set(NAME, "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     page = edit(open_view, namespace, "7")
     expect(page.get_by_role("dialog")).to_contain_text(f"The node would refuse this change: {id} rolls out {NAME}")
 
@@ -110,7 +110,7 @@ def test_editor_announces_the_refusal_during_a_rollout(
 def test_bulk_dialogs_announce_their_refusal_during_a_rollout(
     node: NodeProcess, client: BlockingClient, namespace: str, open_view: OpenView, way: str
 ) -> None:
-    id = client.config.set(NAME, "pool: 30\n", group="G", steps=SLOWLY).id
+    id = client.config.set(NAME, "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     source = phrases.unique("source")
     client.namespaces.create(source)
     publish(node, source, NAME, CONTENT + "more: 1\n")
@@ -150,7 +150,7 @@ def test_forecast_of_keys_follows_the_chosen_time(client: BlockingClient, namesp
 
 def test_rollout_that_overtakes_a_value_is_aborted(client: BlockingClient, namespace: str, open_view: OpenView) -> None:
     client.values.set("host", "db1")
-    client.config.set(NAME, "host: ${{ host }}\n", group="G", values=True)
+    client.config.set(NAME, "host: ${{ host }}\nlevel: 1\n", group="G", values=True)
     id = client.values.set("host", "db2", steps=SLOWLY).id
     page = open_view(f"value?namespace={namespace}&name=host")
     button(page, "Change").click()
@@ -166,7 +166,7 @@ def test_undo_and_rollback_name_the_schedule_they_revive(
     client: BlockingClient, namespace: str, open_view: OpenView
 ) -> None:
     id = schedule(client)
-    early = client.keys.set(NAME, "pool", 7, group="G").id
+    early = client.keys.set(NAME, "pool", 7, group="G", force=True).id
     page = open_view(f"change?id={early}")
     button(page, "Take back").click()
     expect(page.get_by_role("dialog")).to_contain_text(f"{id} becomes valid again")
@@ -192,7 +192,7 @@ def test_import_names_the_open_changes_that_it_ends(
 ) -> None:
     scheduled = schedule(client)
     client.config.set("b.yaml", CONTENT, group="G")
-    rollout = client.config.set("b.yaml", "pool: 30\n", group="G", steps=SLOWLY).id
+    rollout = client.config.set("b.yaml", "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     with zipfile.ZipFile(tmp_path / "a.zip", "w") as archive:
         for name in (NAME, "b.yaml", "new.json"):
             archive.writestr(f"G/{name}", '{"pool": 8}')
@@ -208,9 +208,3 @@ def test_import_names_the_open_changes_that_it_ends(
     button(page, "Import").click()
     expect(receipt(page)).to_be_visible()
     assert sorted(receipt(page).locator("li").all_inner_texts()) == foreseen
-
-
-def test_other_warnings_of_a_receipt_are_shown(client: BlockingClient, namespace: str, open_view: OpenView) -> None:
-    page = edit(open_view, namespace, ": 7")
-    button(page, "Publish anyway").click()
-    expect(receipt(page)).to_contain_text(f"published, but {NAME} is not valid yaml")

@@ -118,7 +118,7 @@ def test_reviewed_rollout_starts_on_approval(guarded: NodeProcess, accounts: Acc
 
 def test_value_of_many_configurations_is_rolled_out(node: NodeProcess, open_view: OpenView) -> None:
     user, namespace = User(node.port, ""), phrases.unique("steps")
-    user.do("POST", VALUE, namespaceId=namespace, name="db.host", value="db1")
+    user.do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="db.host", value="db1")
     for name in "abcde":
         publish(node, namespace, f"{name}.yaml", TEMPLATE, values="true")
     base = f"http://{node.address}/nacos/ui"
@@ -156,7 +156,7 @@ def test_value_of_many_configurations_is_rolled_out(node: NodeProcess, open_view
 def test_finished_rollout_is_one_entry_of_the_timeline(node: NodeProcess, open_view: OpenView) -> None:
     user, namespace = User(node.port, ""), phrases.unique("finished")
     key = {"namespaceId": namespace, "groupName": "G", "dataId": "a.yaml"}
-    user.do("POST", VALUE, namespaceId=namespace, name="db.host", value="db1")
+    user.do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="db.host", value="db1")
     publish(node, namespace, "a.yaml", TEMPLATE, values="true")
 
     def finish(changes: dict[str, object]) -> None:
@@ -198,7 +198,7 @@ def test_change_is_taken_back_in_steps(node: NodeProcess, open_view: OpenView) -
 
 def test_plain_version_replaces_a_template_only_if_confirmed(node: NodeProcess, open_view: OpenView) -> None:
     user, namespace = User(node.port, ""), phrases.unique("retired")
-    user.do("POST", VALUE, namespaceId=namespace, name="db.host", value="new")
+    user.do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="db.host", value="new")
     publish(node, namespace, "a.yaml", "host: retired\n", srcUser="ann")
     publish(node, namespace, "a.yaml", TEMPLATE, values="true")
     page = open_view(f"versions?namespace={namespace}&group=G&name=a.yaml")

@@ -112,5 +112,5 @@ def test_replacement_that_breaks_the_syntax_is_named(node: NodeProcess, open_vie
     page = open_view(f"replace?namespace={namespace}")
     preview(page, "1", "x")
     page.get_by_role("button", name="Publish changes").click()
-    expect(page.locator("dialog")).to_contain_text("1 configuration becomes invalid. a.json: This is not valid JSON")
+    expect(page.locator("dialog")).to_contain_text("a.json is not valid json")
     expect(page.get_by_role("button", name="Publish changes anyway")).to_be_visible()

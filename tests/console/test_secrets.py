@@ -165,7 +165,14 @@ def test_apply_is_listed_and_taken_back(node: NodeProcess, open_view: OpenView) 
     ]
     body, kind = json.dumps({"publish": wanted}).encode(), {"Content-Type": "application/json"}
     assert (
-        call_http(node.port, "POST", "/nacos/v3/admin/cs/apply", {"changeMessage": "commit abc"}, body, kind).status
+        call_http(
+            node.port,
+            "POST",
+            "/nacos/v3/admin/cs/apply",
+            {"force": "unknown-namespace", "changeMessage": "commit abc"},
+            body,
+            kind,
+        ).status
         == 200
     )
     page = open_view(f"applies?namespace={namespace}")

@@ -40,7 +40,7 @@ def test_failures_are_shown_after_the_value_that_changed(node: NodeProcess, open
     user = User(node.port, "")
     with Applications(node) as shop:
         value = {"namespaceId": shop.namespace, "name": "db.host"}
-        user.do("POST", VALUE, **value, value="db1")
+        user.do("POST", VALUE, force="unknown-namespace", **value, value="db1")
         publish(node, shop.namespace, "orders.yaml", TEMPLATE, values="true")
         _, *lost = [shop.start("orders", f"10.71.0.{number}", listens=["orders.yaml"]) for number in (1, 2, 3)]
         cause = user.do("POST", VALUE, **value, value="db2", changeMessage="move")["changeId"]
@@ -124,7 +124,7 @@ def test_failure_during_a_rollout_counts_from_its_start(node: NodeProcess, open_
         key = {"namespaceId": shop.namespace, "groupName": "G", "dataId": "orders.yaml"}
         publish(node, shop.namespace, "orders.yaml")
         client = shop.start("orders", "10.72.0.1", listens=["orders.yaml"])
-        user.do("POST", ROLLOUT, **key, content="pool: 2\n")
+        user.do("POST", ROLLOUT, **key, content="pool: 2\n", force="true")
         user.do("POST", f"{ROLLOUT}/pause", **key)
         shop.send(client, "InstanceRequest", phrases.deregister("orders", ip="10.72.0.1"))
         user.do("POST", f"{ROLLOUT}/abort", **key)

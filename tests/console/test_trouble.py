@@ -25,7 +25,7 @@ CLIENT = "/nacos/v3/client/cs/config"
 def test_rejection_leads_to_the_value_that_caused_it(node: NodeProcess, open_view: OpenView) -> None:
     user, namespace = User(node.port, ""), phrases.unique("trouble")
     key = {"namespaceId": namespace, "groupName": "G", "dataId": "a.yaml"}
-    user.do("POST", VALUE, namespaceId=namespace, name="db.host", value="db1")
+    user.do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="db.host", value="db1")
     publish(node, namespace, "a.yaml", TEMPLATE, values="true", changeMessage="harmless")
     cause = user.do("POST", VALUE, namespaceId=namespace, name="db.host", value="db2", changeMessage="move")["changeId"]
     publish(node, namespace, "b.yaml")

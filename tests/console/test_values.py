@@ -102,7 +102,7 @@ def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess
 
 def test_editor_completes_marks_and_previews_references(node: NodeProcess, open_view: OpenView) -> None:
     user, namespace = User(node.port, ""), phrases.unique("editor")
-    user.do("POST", VALUE, namespaceId=namespace, name="db.port", value="5432")
+    user.do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="db.port", value="5432")
     user.do("POST", VALUE, namespaceId=namespace, name="db.password", value="hunter2", secret="true")
     publish(node, namespace, "a.json", '{"port": ${{ gone | bare }}', type="text")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.json")
@@ -145,7 +145,7 @@ def test_editor_completes_marks_and_previews_references(node: NodeProcess, open_
 def test_preview_quotes_a_text_by_its_name(node: NodeProcess, open_view: OpenView) -> None:
     """Clients publish all contents as text, so the node goes by the extension. The preview must do the same."""
     namespace = phrases.unique("text")
-    User(node.port, "").do("POST", VALUE, namespaceId=namespace, name="motto", value="a: b")
+    User(node.port, "").do("POST", VALUE, force="unknown-namespace", namespaceId=namespace, name="motto", value="a: b")
     User(node.port, "").do("POST", VALUE, namespaceId=namespace, name="key", value="hunter1", secret="true")
     publish(node, namespace, "a.yaml", "motto: ${{ motto }}\nurl: a:${{ key | url }}@b", type="text", values="true")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", is_small=True)
@@ -162,7 +162,9 @@ def test_editor_marks_new_references_to_secrets_without_the_right(
     admin, ann, namespace = User(guarded.port, accounts.token), phrases.unique("ann"), phrases.unique("use")
     accounts.add(ann, **{namespace: "rw"})
     for name in ("db.host", "db.key"):
-        admin.do("POST", VALUE, namespaceId=namespace, name=name, value="hunter1", secret="true")
+        admin.do(
+            "POST", VALUE, force="unknown-namespace", namespaceId=namespace, name=name, value="hunter1", secret="true"
+        )
     admin.do("POST", VALUE, namespaceId=namespace, name="db.port", value="5432")
     admin.publish(TEMPLATE, namespaceId=namespace, type="yaml", values="true")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", guarded)
@@ -294,8 +296,8 @@ def test_unfit_text_is_written_only_after_a_question(node: NodeProcess, open_vie
     page = open_view(f"value?namespace={namespace}&name=pw")
     page.get_by_role("button", name="Change").click()
     page.get_by_label("New text").fill("x7}Kp9")
-    question = page.get_by_role("dialog", name="Applications would read another text")
-    for answer, content in (("Cancel", "a: ${PW:first}"), ("Write it all the same", "a: ${PW:x7}Kp9}")):
+    question = page.get_by_role("dialog", name="This looks like a mistake")
+    for answer, content in (("Cancel", "a: ${PW:first}"), ("Go on anyway", "a: ${PW:x7}Kp9}")):
         page.locator("dialog").get_by_role("button", name="Change").click()
         expect(question).to_contain_text("a.yaml:1 cannot carry the text")
         assert accessibility_errors(page) == []

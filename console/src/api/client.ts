@@ -27,6 +27,8 @@ export type Query<P extends keyof paths> = QueryOf<Operation<P, "get">>;
 export type Json<P extends keyof paths> = JsonOf<Operation<P, "post">>;
 export type Data<P extends keyof paths, M extends Method = "get"> = DataOf<Operation<P, M>>;
 
+export type Objection = Data<"/nacos/v3/console/change/forecast", "post">["objections"][number];
+
 /** Everything that can go wrong with a request. */
 export class ApiError extends Error {
   /** HTTP status; 0: the node did not answer. */
@@ -67,10 +69,25 @@ export class ApiError extends Error {
   }
 }
 
+/** A write has objections that the user has not confirmed. Nothing was written. */
+export class Objected extends ApiError {
+  readonly objections: readonly Objection[];
+
+  constructor(message: string, objections: readonly Objection[]) {
+    super(400, OBJECTED, message);
+    this.objections = objections;
+  }
+}
+
+/** Return the value of `force` that confirms these objections. */
+export function confirming(objections: readonly { code: string }[]): string {
+  return [...new Set(objections.map((each) => each.code))].join();
+}
+
 const SUBMITTED = 202;
 const REVIEW_NEEDED = 20403;
 const REVIEW_HEADER = "Nacos-Review";
-const TEXT_UNFIT = 20422;
+const OBJECTED = 20422;
 const FORCE_HEADER = "Nacos-Force";
 const RECEIPT_HEADER = "Nacos-Receipt";
 /** How long an answer may wait for a slow warning. */
@@ -101,12 +118,12 @@ export function useReview(given: OfferReview): void {
   offerReview = given;
 }
 
-/** Returns whether the user wants a write although a place of a template cannot carry the text of its value. */
-type OfferForce = (refusal: ApiError) => Promise<boolean>;
-let offerForce: OfferForce = async () => false;
+/** Returns whether the user wants a write in spite of its objections. */
+type AskAbout = (objections: readonly Objection[]) => Promise<boolean>;
+let askAbout: AskAbout = async () => false;
 
-export function useForce(given: OfferForce): void {
-  offerForce = given;
+export function useObjections(given: AskAbout): void {
+  askAbout = given;
 }
 
 /** Shows the meetings and the warnings of a write. */
@@ -134,6 +151,7 @@ const READ_TIMEOUT_MS = 30_000;
 /**
  * Send a request and return its response. Every failure is an `ApiError`. If the login has expired, the request waits
  * for the next one, so that nothing is lost. If a protected namespace refuses it, the user can request a review.
+ * The user is asked about the objections that the request has not confirmed.
  */
 export async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET"): Promise<Response> {
   const headers = new Headers(init.headers);
@@ -162,19 +180,20 @@ export async function send(method: string, path: string, init: RequestInit = {},
     throw new ApiError(response.status, code, message, data.id);
   }
   if (response.ok) return response;
-  const { code, message } = explain(await response.text());
+  const { code, message, objections } = explain(await response.text());
   const error = new ApiError(response.status, code, message || t("status", { status: response.status }));
+  const sent = init.body instanceof URLSearchParams ? init.body : new URL(path, location.href).searchParams;
   if (code === REVIEW_NEEDED && !headers.has(REVIEW_HEADER)) {
-    const sent = init.body instanceof URLSearchParams ? init.body : new URL(path, location.href).searchParams;
     return offerReview(error, sent.get("changeMessage") ?? "", (terms) => {
       const withTerms = new Headers(init.headers);
       withTerms.set(REVIEW_HEADER, encode(terms).toString());
       return send(method, path, { ...init, headers: withTerms });
     });
   }
-  if (code === TEXT_UNFIT && !headers.has(FORCE_HEADER) && (await offerForce(error))) {
+  if (code === OBJECTED && objections) {
+    if (sent.has("dryRun") || !(await askAbout(objections))) throw new Objected(message, objections);
     const forced = new Headers(init.headers);
-    forced.set(FORCE_HEADER, "true");
+    forced.append(FORCE_HEADER, confirming(objections));
     return send(method, path, { ...init, headers: forced });
   }
   if (!error.isLoginNeeded) throw error;
@@ -190,11 +209,12 @@ export async function send(method: string, path: string, init: RequestInit = {},
 const REFUSED = /^Code: 403, Message: authorization failed! /;
 
 /** Return code and message of an error: a result, an error page, or a text. */
-function explain(text: string): { code: number; message: string } {
+function explain(text: string): { code: number; message: string; objections?: Objection[] | undefined } {
   try {
     const { code = 0, message = "", data } = JSON.parse(text);
     // The data of a result says more than its message, which only names the code.
-    return { code, message: (typeof data === "string" && data ? data : message).replace(REFUSED, "") };
+    const detail = data?.detail ?? data;
+    return { code, message: (typeof detail === "string" && detail ? detail : message).replace(REFUSED, ""), objections: data?.objections };
   } catch {
     const isPageOfProxy = text.trimStart().startsWith("<");
     return { code: 0, message: isPageOfProxy ? "" : text.trim().slice(0, 500) };

@@ -53,6 +53,11 @@ export function isTemplate(version: ConfigVersion | null | undefined): boolean {
   return Boolean(version?.attributes.values);
 }
 
+/** Return the attribute `values` of a write. A content that never was a template has none, so that the node objects to new references. */
+export function markTemplate(isOne: boolean, earlier: readonly (ConfigVersion | null)[]): { values?: string } {
+  return isOne || earlier.some(isTemplate) ? { values: String(isOne) } : {};
+}
+
 /** Return the attributes of `after` that `before` does not have. */
 export function changedAttributes(before: ConfigVersion | null, after: ConfigVersion): Record<string, string> {
   const old = before ? attributesOf(before) : {};
@@ -64,6 +69,8 @@ export interface Terms {
   changeMessage: string;
   review?: "open" | "draft" | "scheduled" | "override";
   reviewAt?: number;
+  /** The codes of the objections that the user has seen, with commas. */
+  force?: string;
 }
 
 /** The plan of a rollout, as the user has typed it. */
@@ -95,7 +102,6 @@ export function startRollout(changes: Json<"/nacos/v3/console/cs/apply">, plan: 
  * `ApiError` with `isConflict` or code 410 if someone else was faster.
  *
  * Pass only the attributes that the user wants to change. The others keep their values.
- * Whether the content is a template is always sent, because it decides what the content means.
  */
 export async function publishContent(
   key: ConfigKey,
@@ -106,7 +112,7 @@ export async function publishContent(
 ): Promise<{ changeId: string | null } | undefined> {
   const { content, encryptedDataKey, isHidden } = version;
   if (isHidden) throw new Error(t("isHidden")); // it has masks instead of its secrets
-  const attributes: Record<string, string> = { ...changed, values: String(isTemplate(version)) };
+  const attributes: Record<string, string> = { ...changed, ...markTemplate(isTemplate(version), [current]) };
   const wanted = { ...keyOf(key), content, encryptedDataKey };
   if (plan) {
     const { type = version.type, ...others } = attributes;

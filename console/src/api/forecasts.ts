@@ -1,6 +1,6 @@
-/** Asks the node what a write would do to the open changes. Nothing is written. */
+/** Asks the node for the objections to a write, and what it would do to the open changes. Nothing is written. */
 
-import { api, type Data, type Json } from "./client";
+import { api, type Data, type Json, type Objection } from "./client";
 import { type ConfigKey, type ConfigVersion, isTemplate, keyOf, type Publishing } from "./configs";
 
 const FORECAST = "/nacos/v3/console/change/forecast";
@@ -10,6 +10,7 @@ export type Meeting = Pick<Data<typeof FORECAST, "post">["meetings"][number], "i
 export interface Forecast {
   /** Dry runs omit an empty list. */
   meetings?: readonly Meeting[];
+  objections?: readonly Objection[];
   refusal?: string;
 }
 

@@ -29,11 +29,6 @@ export function findProblems(type: string, text: string, isTemplate: boolean): P
   return (CHECKS[type]?.(isTemplate ? withStandIns(text) : text) ?? []).slice(0, PROBLEMS_MAX);
 }
 
-/** Return the number of the line, counted from 1, that contains a position. */
-export function lineAt(text: string, position: number): number {
-  return text.slice(0, position).split("\n").length;
-}
-
 function positionOf(text: string, line: number, column: number): number {
   const before = text.split("\n").slice(0, line - 1);
   return before.reduce((total, each) => total + each.length + 1, column - 1);

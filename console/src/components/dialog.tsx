@@ -3,6 +3,7 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Objected } from "../api/client";
 import { titleOf, toApiError } from "./data";
 import { TextField } from "./fields";
 import { IconButton } from "./icon_button";
@@ -129,7 +130,7 @@ export function toast(text: string, options: ToastOptions = {}): void {
 /** Show the error of a failed action. */
 export function toastError(error: unknown): void {
   const failure = toApiError(error);
-  if (failure.isSubmitted) return; // the request opens
+  if (failure.isSubmitted || failure instanceof Objected) return; // the request opens, or the user has cancelled
   toast(failure.message, { isError: true, title: titleOf(failure) });
 }
 

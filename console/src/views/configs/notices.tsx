@@ -1,15 +1,7 @@
 /** Warnings about a content, for all views that edit or publish one. */
 
-import { findProblems, lineAt } from "../../components/checks";
 import { hasReferences } from "../../components/references";
 import { t } from "./texts";
-import { typeName } from "./types";
-
-/** Describe the first syntax error of a content. */
-export function findSyntaxError(type: string, content: string, isTemplate: boolean): string | undefined {
-  const [problem] = findProblems(type, content, isTemplate);
-  return problem && t("invalid", { type: typeName(type), line: lineAt(content, problem.from), problem: problem.message });
-}
 
 /** The masks of differences. Nobody types them as a value. */
 const MARKED_MASKS = ["****** (changed)", "****** (new)"];
@@ -30,7 +22,7 @@ export function findUnfilled(wasTemplate: boolean, isTemplate: boolean, content:
   return wasTemplate && !isTemplate && hasReferences(content) ? t("unfilled") : undefined;
 }
 
-export function SyntaxNotice({ error }: { error: string | undefined }) {
+export function ContentNotice({ error }: { error: string | undefined }) {
   if (!error) return null;
   return (
     <p class="notice" role="alert">

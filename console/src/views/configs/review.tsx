@@ -14,9 +14,9 @@ import {
 import { foreseeContent } from "../../api/forecasts";
 import { PublishDialog } from "../publish/dialog";
 import { Changes } from "./changes";
-import { Comparison, languageOf } from "./comparison";
+import { Comparison } from "./comparison";
 import { type Change, merge, type Side } from "./merge";
-import { findPastedMask, findSyntaxError, findUnfilled, SyntaxNotice } from "./notices";
+import { findPastedMask, findUnfilled, ContentNotice } from "./notices";
 import { findPublished } from "./published";
 import { t } from "./texts";
 
@@ -75,9 +75,7 @@ export function Review(props: ReviewProps) {
     return undefined;
   };
   const obstacle = findObstacle();
-  const warning =
-    findUnfilled(isTemplate(current), isTemplate(version), version.content) ??
-    findSyntaxError(languageOf(version), version.content, isTemplate(version));
+  const warning = findUnfilled(isTemplate(current), isTemplate(version), version.content);
   const pastedMask = findPastedMask(current?.content ?? "", version.content);
   const isRemoved = !isNew && !current;
 
@@ -133,7 +131,7 @@ export function Review(props: ReviewProps) {
           {merged && <Changes changes={merged.changes} author={author} choices={choices} onChoose={choose} />}
           {isDecided && (
             <>
-              <SyntaxNotice error={pastedMask ?? warning} />
+              <ContentNotice error={pastedMask ?? warning} />
               <Comparison
                 key={round}
                 labels={[t("current"), t("afterPublishing")]}

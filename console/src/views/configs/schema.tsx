@@ -12,10 +12,8 @@ export function Schema({ name, version }: { name: ConfigKey; version: ConfigVers
   const describe = (): [state: string, kind: string, reason: string] => {
     if (found.error) return [t("schemaUnknown"), "warn", found.error.message];
     if (!found.data?.schema) return ["", "", ""];
-    const { validation, whyNotEnforced } = found.data;
-    if (!whyNotEnforced) return [t("enforced"), "good", t("schemaError")];
-    const reason = validation === "off" ? "schemaOff" : validation === "warn" ? "schemaWarn" : "schemaType";
-    return [t("notEnforced"), "warn", t(reason, { type: typeName(version.type) })];
+    if (!found.data.whyNotEnforced) return [t("enforced"), "good", t("schemaError")];
+    return [t("notEnforced"), "warn", t("schemaType", { type: typeName(version.type) })];
   };
   const [state, kind, reason] = describe();
   return (

@@ -40,7 +40,6 @@ export const t = textsOf({
   gray: ["Gray", "灰度"],
   grayTitle: ["{count} gray {release is|releases are} running", "有 {count} 个灰度发布正在进行"],
   group: ["Group", "分组"],
-  invalid: ["This is not valid {type}, line {line}: {problem}", "{type} 格式不正确，第 {line} 行：{problem}"],
   isEncrypted: [
     "A client has encrypted this content, and the console has no key for it. Change the content with a client that has the encryption plugin.",
     "此内容已由客户端加密，控制台没有密钥。请使用带加密插件的客户端修改内容。",
@@ -90,16 +89,8 @@ export const t = textsOf({
   sameContent: ["The contents are equal", "内容相同"],
   schema: ["JSON Schema", "JSON Schema"],
   schemaError: ["This node refuses contents that do not conform.", "此节点拒绝不符合的内容。"],
-  schemaOff: [
-    "This node checks no contents (--config-validation off).",
-    "此节点不检查内容（--config-validation off）。",
-  ],
   schemaType: ["Schemas do not apply to the type {type}.", "Schema 不适用于 {type} 类型。"],
   schemaUnknown: ["Unknown", "未知"],
-  schemaWarn: [
-    "This node only logs violations (--config-validation warn).",
-    "此节点仅记录违规（--config-validation warn）。",
-  ],
   secretsHidden: ["Secrets are hidden. The audit log records who reveals them.", "敏感值已隐藏。显示敏感值的操作会记入审计日志。"],
   selected: ["{count} selected", "已选择 {count} 项"],
   someone: ["Someone else", "其他人"],

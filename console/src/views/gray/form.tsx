@@ -2,13 +2,13 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate, type Publishing } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate, markTemplate, type Publishing } from "../../api/configs";
 import { useData } from "../../components/data";
 import { toast } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { SelectField, TextField } from "../../components/fields";
 import { useUnsaved } from "../../components/unsaved";
-import { Encryption, findPastedMask, findSyntaxError, findUnfilled, SyntaxNotice } from "../configs/notices";
+import { Encryption, findPastedMask, findUnfilled, ContentNotice } from "../configs/notices";
 import { Hidden, HiddenDifference, mayReveal } from "../configs/secrets";
 import { SilentMembers } from "../delivery/silent";
 import { PublishDialog } from "../publish/dialog";
@@ -56,8 +56,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const hasName = fixedName(rule) === undefined;
   const grayName = release?.release.grayName ?? fixedName(rule) ?? (ownName || freeName(rule.kind, names));
   const isReplacing = !release && names.includes(grayName);
-  const findWarning = () => findUnfilled(isTemplate(start), hasValues, content) ?? findSyntaxError(shownType, content, hasValues);
-  const warning = isReviewing ? findWarning() : undefined;
+  const warning = findUnfilled(isTemplate(start), hasValues, content);
   const pastedMask = findPastedMask(before, content);
 
   const load = async (secrets: "reveal" | "plain") => {
@@ -83,7 +82,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const publish = async ({ terms }: Publishing) => {
     const custom = hasName ? { grayName, ...(release && { grayPriority: release.release.priority }) } : {};
     const condition = release ? { casMd5: release.release.md5 } : {};
-    const form = { ...name, ...(await loadContent()), type, values: String(hasValues), ...parameterOf(rule), ...custom, ...condition, ...terms };
+    const form = { ...name, ...(await loadContent()), type, ...markTemplate(hasValues, [start, formal]), ...parameterOf(rule), ...custom, ...condition, ...terms };
     const { grayRuleExp, grayVersion } = parameterOf(rule);
     if (grayRuleExp && grayVersion) {
       await api.post("/nacos/v3/console/cs/config/gray", { ...form, grayName, grayRuleExp, grayVersion });
@@ -154,7 +153,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
               {t("replacesRelease", { name: grayName })}
             </p>
           )}
-          <SyntaxNotice error={pastedMask ?? warning} />
+          <ContentNotice error={pastedMask ?? warning} />
           {isHidden ? (
             <HiddenDifference labels={[t("formal"), grayName]} before={formal} after={start} />
           ) : (

@@ -198,7 +198,7 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
           places={[name]}
           isWide
           action={t("promote")}
-          isRisky={Boolean(change)}
+          worded={change ? ["undoes-change"] : []}
           foresee={(how) => foresee(shown.of, how)}
           inputs={[shown]}
           onPublish={({ terms }) => promote(shown, terms)}

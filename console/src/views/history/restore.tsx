@@ -18,8 +18,7 @@ import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { Checkbox } from "../../components/fields";
 import { fullTime } from "../../components/time";
-import { Comparison, languageOf } from "../configs/comparison";
-import { findSyntaxError, SyntaxNotice } from "../configs/notices";
+import { Comparison } from "../configs/comparison";
 import { PublishDialog } from "../publish/dialog";
 import { versionOf } from "./differences";
 import type { Change } from "./operation";
@@ -70,7 +69,6 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
     reload();
     open("versions", { group: name.groupName, name: name.dataId });
   };
-  const syntaxError = shown && findSyntaxError(languageOf(shown.restored), shown.restored.content, isTemplate(shown.restored));
   const endsTemplate = shown !== undefined && isTemplate(shown.current) && !isTemplate(shown.restored);
   return (
     <>
@@ -81,7 +79,6 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
           places={[name]}
           isWide
           hasSteps
-          isRisky={Boolean(syntaxError)}
           isDisabled={endsTemplate && !isConfirmed}
           foresee={(how) => foresee(shown, how)}
           inputs={[shown]}
@@ -94,7 +91,6 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
             </p>
           )}
           <p>{t(change.operation === "D" ? "publishesRemoved" : "publishesAfter", { time: fullTime(change.time) })}</p>
-          <SyntaxNotice error={syntaxError} />
           {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}
           {endsTemplate && (
             <div class="notice" role="alert">

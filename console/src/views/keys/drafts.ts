@@ -110,10 +110,7 @@ export function withExactName(drafts: Drafts, key: string): Drafts {
   return draft ? new Map(drafts).set(key, { ...draft, isExact: true }) : drafts;
 }
 
-/**
- * Return the edits as the node takes them. It refuses them if a key is no longer as the user saw it.
- * Members of 0.6.0 refuse `items` and `exact`, so those are sent only if they are needed.
- */
+/** Return the edits as the node takes them. It refuses them if a key is no longer as the user saw it. */
 export function toRequest(drafts: Drafts) {
   const all = [...drafts].map(([key, draft]): [string, Draft] => {
     const value = draft.items && draft.seen.stored?.type === "list" && toWholeList(draft.items);
@@ -123,8 +120,8 @@ export function toRequest(drafts: Drafts) {
   return {
     edits: all.flatMap(([key, { value, spelling, items }]) => (items ? [] : { key, value, spelling })),
     expected: Object.fromEntries(all.map(([key, { seen }]) => [key, seen.stored])),
-    ...(items.length > 0 && { items }),
-    ...(all.some(([, draft]) => draft.isExact) && { exact: true }),
+    items,
+    exact: all.some(([, draft]) => draft.isExact),
   };
 }
 
@@ -147,13 +144,8 @@ export function fitsLine({ stored }: Row, edit: Edit | undefined): boolean {
   return stored.isHidden ? stored.value === MASK : !/[\r\n]/.test(stored.value);
 }
 
-/** Return whether a key comes from a node that has the items and the spellings of 0.7.0. */
-export function isCurrent(stored: Stored): boolean {
-  return stored.comment !== undefined;
-}
-
 function hasItems(stored: Stored): boolean {
-  return stored.type === "list" && isCurrent(stored) && isJson(stored.value);
+  return stored.type === "list" && isJson(stored.value);
 }
 
 /** Return the items with which the dialog for a list starts; undefined if the value is edited as a whole. */

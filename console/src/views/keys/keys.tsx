@@ -18,7 +18,7 @@ import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
 import { Trouble } from "../changes/trouble";
 import { columnsOf } from "./columns";
-import { type Drafts, type Edit, findOutdated, findProblem, isCurrent, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
+import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
 import { KeyHistory } from "./history";
 import { loadPreview, type Preview, publishKeys, Review } from "./review";
 import { t } from "./texts";
@@ -159,7 +159,7 @@ function Keys({ name }: { name: ConfigKey }) {
         <ValueDialog
           {...opened}
           mayEdit={mayEdit}
-          spellings={listSpellings(format, stored?.some((row) => row.stored && isCurrent(row.stored)) ?? false)}
+          spellings={listSpellings(format)}
           isTaken={(key) => byKey.has(key) || drafts.has(key)}
           onEdit={edit}
           onClose={() => setOpened(undefined)}

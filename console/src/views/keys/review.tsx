@@ -50,7 +50,7 @@ export function Review({ name, preview, onRevise, ...dialog }: ReviewProps) {
       places={[name]}
       isWide
       hasSteps
-      isRisky={!isUnchanged && warnings.some((each) => each.needsConsent)}
+      worded={isUnchanged ? [] : warnings.filter((each) => each.needsConsent).map((each) => each.code)}
       isDisabled={isUnchanged}
       foresee={(how) => publishKeys(name, drafts, how, true)}
       inputs={[drafts]}
@@ -74,8 +74,8 @@ export function Review({ name, preview, onRevise, ...dialog }: ReviewProps) {
   );
 }
 
-/** Return the warnings without the meetings, which the forecast shows. Members of 0.6.0 send no codes. */
-function listWarnings({ warnings, codedWarnings = [], meetings = [] }: Preview): Warning[] {
+/** Return the warnings without the meetings, which the forecast shows. */
+function listWarnings({ warnings, codedWarnings, meetings = [] }: Preview): Warning[] {
   const plain = { code: "other", key: "", arguments: {}, needsConsent: false, instead: null } as const;
   return otherWarnings(warnings, meetings).map((text) => codedWarnings.find((each) => each.text === text) ?? { ...plain, text });
 }

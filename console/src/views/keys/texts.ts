@@ -75,14 +75,6 @@ export const t = textsOf({
   restoreItem: ["Keep item {number}", "保留第 {number} 个元素"],
   review: ["Review and publish", "检查并发布"],
   reviewTitle: ["Change {count} {key|keys} of {name}", "修改 {name} 的 {count} 个配置项"],
-  schemaUnenforced: [
-    "The schema of {dataId} is not enforced. That needs --config-validation error.",
-    "{dataId} 的 Schema 未强制执行，需要 --config-validation error。",
-  ],
-  schemaWithoutType: [
-    "The schema of {dataId} is not enforced, because the type {type} has no schemas.",
-    "{dataId} 的 Schema 未强制执行，因为 {type} 类型不支持 Schema。",
-  ],
   section: ["Section", "节"],
   similarKey: ["{key} is a new key, and resembles {other}.", "{key} 是新配置项，与 {other} 相似。"],
   staysText: ["{key} looks like a {resembles}, but applications will get a text.", "{key} 看起来是{resembles}，但应用将得到文本。"],

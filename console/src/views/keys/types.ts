@@ -25,9 +25,9 @@ function hasTypes(format: string): boolean {
   return format !== "properties" && format !== "env";
 }
 
-export function listSpellings(format: string, isCurrentNode: boolean): Spelling[] {
+export function listSpellings(format: string): Spelling[] {
   if (!hasTypes(format)) return format === "env" ? ["auto"] : ["auto", "json"];
-  return isCurrentNode ? ["auto", "text", "boolean", "number", "json"] : ["auto", "text", "json"];
+  return ["auto", "text", "boolean", "number", "json"];
 }
 
 /** Return whether a switch is on; undefined if the key, or its edit, is no switch. */
@@ -42,7 +42,6 @@ export function readSwitch(row: Row, edit: Edit | undefined, format: string): bo
 /** Return the word that turns a switch on or off. */
 export function spellSwitch({ value }: Stored, isOn: boolean, format: string): string {
   if ((isOn ? ON : OFF).test(value)) return value;
-  // Members of 0.6.0 would store any other word as a text.
   if (hasTypes(format) || value === value.toLowerCase()) return String(isOn);
   return value === value.toUpperCase() ? String(isOn).toUpperCase() : isOn ? "True" : "False";
 }

@@ -20,7 +20,6 @@ const TEXTS = {
   "still-used": "stillUsed",
   "filled-in": "filledIn",
   "item-exists": "itemExists",
-  "schema-unenforced": "schemaUnenforced",
   // The dialog and the receipt word meetings themselves.
   "meeting": undefined,
   "other": undefined,
@@ -34,6 +33,5 @@ export function describeWarning({ code, text, key, arguments: given }: Coded): s
   const name = Object.entries(TEXTS).find(([each]) => each === code)?.[1];
   if (!name) return text;
   const values = Object.entries(given).map(([each, value]) => [each, TYPES.includes(each) ? nameType(value).toLowerCase() : value]);
-  const isUnchecked = name === "schemaUnenforced" && "type" in given;
-  return t(isUnchecked ? "schemaWithoutType" : name, { ...Object.fromEntries(values), key });
+  return t(name, { ...Object.fromEntries(values), key });
 }

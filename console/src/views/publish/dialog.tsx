@@ -1,7 +1,7 @@
 /** The one dialog for publishing: now, in steps or at a time, and with a review where the user needs one. */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useState } from "preact/hooks";
+import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { guardLeaving, open } from "../../address";
 import { ApiError } from "../../api/client";
 import type { Plan, Publishing, Terms } from "../../api/configs";
@@ -41,7 +41,9 @@ interface PublishProps {
   /** The reason at first. `onMessage` lets it outlast the dialog. */
   message?: string;
   onMessage?: (message: string) => void;
-  /** Ask the node which open changes the write meets. The dialog shows them before it writes. */
+  /** The codes of the objections that the children show. The button confirms them. */
+  worded?: readonly string[];
+  /** Ask the node for the objections and the meetings of the write. The dialog shows them before it writes. */
   foresee?: Foresee | undefined;
   /** The parts of the write that the user can edit in the dialog. */
   inputs?: readonly unknown[];
@@ -73,7 +75,7 @@ export function follow(path: string, id: string | number): void {
 }
 
 function Choices(props: PublishProps) {
-  const { places, isRefused, isRisky = false, isDangerous, hasSteps, hasTime = true, onMessage, onPublish, onClose } = props;
+  const { places, isRefused, isDangerous, hasSteps, hasTime = true, onMessage, onPublish, onClose } = props;
   const [changeMessage, setMessage] = useState(props.message ?? "");
   const [chosen, setChosen] = useState<When>("now");
   const [plan, setPlan] = useState<Plan>(FIRST_PLAN);
@@ -97,12 +99,19 @@ function Choices(props: PublishProps) {
     terms: { changeMessage, ...(review && { review }), ...(isLater && { reviewAt: atMs }) },
     plan: when === "inSteps" ? plan : undefined,
   });
-  const forecast = useForecast(lacksTime ? undefined : props.foresee, choicesWith(mainReview), props.inputs ?? []);
+  const forecast = useForecast(lacksTime ? undefined : props.foresee, choicesWith(mainReview), props.inputs ?? [], props.worded);
+  const isRisky = Boolean(props.isRisky) || forecast.hasObjections;
+  const buttons = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    // An objection replaces the button that had the focus, so that Enter does not confirm it unread.
+    if (isRisky && document.activeElement === document.body) buttons.current?.querySelector("button")?.focus();
+  }, [isRisky]);
 
   const publish = (review: Terms["review"]) => async () => {
-    if (!(await forecast.isSeen(choicesWith(review)))) return;
+    const how = await forecast.confirm(choicesWith(review));
+    if (!how) return;
     try {
-      const started = await onPublish(choicesWith(review));
+      const started = await onPublish(how);
       if (started?.changeId) follow("change", started.changeId);
     } catch (error) {
       if (!(review && error instanceof ApiError && error.isSubmitted)) throw error;
@@ -147,7 +156,7 @@ function Choices(props: PublishProps) {
           isRequired={needsReason}
           error={isTooLong ? t("messageTooLong", { count: CHARACTERS_MAX }) : undefined}
         />
-        <div class="line">
+        <div class="line" ref={buttons}>
           {isRisky && <ActionButton text={t("cancel")} onClick={onClose} />}
           {canOverride && <ActionButton text={t("override")} kind="danger" isDisabled={isDisabled || isLater} onClick={publish("override")} />}
           {needsReview && <ActionButton text={t("saveDraft")} isDisabled={isDisabled} onClick={publish("draft")} />}

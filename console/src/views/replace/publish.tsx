@@ -1,10 +1,8 @@
 /** Publish all replacements as one apply: all or nothing, one request for review, and one step to take them back. */
 
-import { useMemo } from "preact/hooks";
 import { ApiError, api, type Data } from "../../api/client";
 import { type ConfigKey, type ConfigVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
 import { foreseeApply } from "../../api/forecasts";
-import { findSyntaxError, SyntaxNotice } from "../configs/notices";
 import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 
@@ -21,17 +19,7 @@ interface PublishProps extends Batch {
   onApplied: (applied: Applied) => void;
 }
 
-/** Return the syntax errors that the changes would cause. */
-function findNewErrors(changes: Batch["changes"]): string[] {
-  return changes.flatMap(({ key, before, content }) => {
-    const check = (text: string) => findSyntaxError(before.type, text, isTemplate(before));
-    const error = check(content);
-    return error && !check(before.content) ? [`${key.dataId}: ${error}`] : [];
-  });
-}
-
 export function PublishBatch({ changes, onClose, onApplied }: PublishProps) {
-  const errors = useMemo(() => findNewErrors(changes), [changes]);
   const publish = changes.map(({ key, before, content }) => ({
     ...key,
     content,
@@ -53,13 +41,11 @@ export function PublishBatch({ changes, onClose, onApplied }: PublishProps) {
       places={changes.map((each) => each.key)}
       action={t("publish")}
       hasSteps
-      isRisky={errors.length > 0}
       foresee={(how) => foreseeApply({ publish }, how, true)}
       onPublish={apply}
       onClose={onClose}
     >
       <p>{t("publishText")}</p>
-      <SyntaxNotice error={errors[0] && t("becomeInvalid", { count: errors.length, first: errors[0] })} />
     </PublishDialog>
   );
 }

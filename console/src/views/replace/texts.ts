@@ -4,10 +4,6 @@ export const t = textsOf({
   asPattern: ["Regular expression", "正则表达式"],
   asText: ["Text", "文本"],
   asWords: ["Whole words", "完整单词"],
-  becomeInvalid: [
-    "{count} {configuration becomes|configurations become} invalid. {first}",
-    "{count} 个配置将变为无效。{first}",
-  ],
   chosen: [
     "{count} {match|matches} in {configs} {configs:configuration|configurations}",
     "{configs} 个配置中的 {count} 处匹配",

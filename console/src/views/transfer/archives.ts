@@ -10,8 +10,8 @@ export function previewImport(file: File, namespaceId: string): Promise<Preview>
   return api.upload("/nacos/v3/console/cs/config/import/preview", file, { namespaceId });
 }
 
-export function importArchive(file: File, namespaceId: string, policy: Policy) {
-  return api.upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy });
+export function importArchive(file: File, namespaceId: string, policy: Policy, force: string | undefined) {
+  return api.upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy, force });
 }
 
 const PAGE_SIZE = 1000;

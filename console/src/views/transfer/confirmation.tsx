@@ -5,7 +5,7 @@ import { type Forecast, foreseeApply } from "../../api/forecasts";
 import { ActionButton } from "../../components/buttons";
 import { Dialog } from "../../components/dialog";
 import { findProtected } from "../../session";
-import { useForecast } from "../meetings/forecast";
+import { isOfMeeting, useForecast } from "../meetings/forecast";
 import type { Preview } from "./archives";
 import { t } from "./texts";
 
@@ -20,7 +20,7 @@ interface ConfirmationProps {
   written: Preview["configs"];
   /** Why the node would refuse the whole import. */
   refusal: string;
-  onImport: () => Promise<void>;
+  onImport: (force: string | undefined) => Promise<void>;
   onClose: () => void;
 }
 
@@ -32,11 +32,14 @@ export function ImportConfirmation({ title, namespaceId, written, refusal, onImp
     for (let first = 0; first < publish.length; first += FORESEEN_COUNT_MAX) {
       parts.push(await foreseeApply({ publish: publish.slice(first, first + FORESEEN_COUNT_MAX) }, chosen));
     }
-    return { meetings: parts.flatMap((each) => each.meetings ?? []), refusal: parts.find((each) => each.refusal)?.refusal ?? "" };
+    // The import itself objects to its contents.
+    const objections = parts.flatMap((each) => each.objections ?? []).filter(isOfMeeting);
+    return { meetings: parts.flatMap((each) => each.meetings ?? []), objections, refusal: parts.find((each) => each.refusal)?.refusal ?? "" };
   };
   const forecast = useForecast(foresee, how, []);
   const confirm = async () => {
-    if (await forecast.isSeen(how)) await onImport();
+    const confirmed = await forecast.confirm(how);
+    if (confirmed) await onImport(confirmed.terms.force);
   };
   const newCount = written.filter((each) => each.state === "new").length;
   return (

@@ -41,9 +41,9 @@ export function Import() {
     (each) => each.state === "new" || (each.state === "changed" && policy === "OVERWRITE"),
   );
   const importText = written.length === 1 ? t("importOne") : t("importMany", { count: written.length });
-  const write = async () => {
+  const write = async (force: string | undefined) => {
     if (!chosen) return;
-    const result = await importArchive(chosen.file, namespaceId, policy);
+    const result = await importArchive(chosen.file, namespaceId, policy, force);
     const failed = result.failData ?? [];
     setRefused(
       failed.map((each) => ({ key: { namespaceId, groupName: each.group, dataId: each.dataId }, reason: each.message || t("refused") })),

@@ -44,10 +44,9 @@ function SaveDialog({ title, action, value, change, users = [], isComplete, onCl
   const save = async ({ terms, plan }: Publishing) => {
     const { value: text, secret = false } = change;
     if (plan && text !== undefined) return startRollout({ values: [{ namespaceId, name, revision, value: text, secret }] }, plan, terms);
-    const { applyId, warnings = [] } = await api.post(VALUE, { namespaceId, name, revision, ...change, ...terms });
+    const { applyId } = await api.post(VALUE, { namespaceId, name, revision, ...change, ...terms });
     toast(t(applyId ? "saved" : "unchanged", { name }));
     onDone();
-    if (warnings.length) toast(warnings.join("; "), { isError: true, title: t("unfitTitle") });
     return undefined;
   };
   return (

@@ -64,8 +64,6 @@ export const t = textsOf({
   reveal: ["Reveal", "显示"],
   save: ["Save", "保存"],
   touches: ["This changes {count} {configuration|configurations}:", "此操作将更改 {count} 个配置："],
-  unfitTitle: ["Applications would read another text", "应用程序将读到不同的文本"],
-  force: ["Write it all the same", "仍然写入"],
   saved: ["{name} is saved", "{name} 已保存"],
   secret: ["Secret", "敏感值"],
   share: ["Share", "共享"],
