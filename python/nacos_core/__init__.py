@@ -178,8 +178,6 @@ _MODULES: Final = {
 }
 """Modules that define the public names; empty: the name is a module. All others are defined in ``errors``."""
 
-__path__.append(f"{__path__[0]}/moved")  # former import paths
-
 
 def __dir__() -> list[str]:
     return sorted({*(name for name in globals() if name.startswith("__")), *__all__})

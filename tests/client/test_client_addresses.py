@@ -139,9 +139,10 @@ def test_invalid_address_is_refused(text: str) -> None:
 
 
 @pytest.mark.parametrize("login", ["ann:secret", "ann:sec@secret", ":secret", "secret"])
-def test_login_in_an_address_is_reported_without_its_text(login: str, caplog: pytest.LogCaptureFixture) -> None:
-    assert parse_servers(f"http://{login}@a:1") == parse_servers("http://a:1")
-    assert caplog.messages == ["ignoring the login in the address of a: give name and password separately"]
+def test_login_in_an_address_is_refused_without_its_text(login: str) -> None:
+    with pytest.raises(SettingsError, match="'http://a:1' has a login in it") as refused:
+        parse_servers(f"http://{login}@a:1")
+    assert "secret" not in str(refused.value)
 
 
 @pytest.mark.thorough

@@ -1,4 +1,4 @@
-"""The client for administrators, against servers of 3.x and against older ones without the v3 API."""
+"""The routes that administer configurations, against servers of 3.x and against older ones without the v3 API."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core.client import NotFound, OutcomeUnknown, ServerRefused, Unreachable, open_client
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.http.configs import ConfigRoutes
 from nacos_core.client.servers import parse_servers
 from support.client_runs import run
 from support.patience import PATIENCE_S
@@ -23,8 +24,6 @@ from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    import httpx
 
     from support.node_thread import NodeThread
 
@@ -83,7 +82,8 @@ def test_admin_operations_on_configs(
             await client.config.publish("a.yaml", "old: 1\n", type="yaml", tags="t", application="shop")
             await client.config.publish("a.yaml", "new: 1\n", type="yaml", tags="t", application="shop")
             await client.config.publish("b", "other")
-        async with Admin(parse_servers(url), namespace) as admin:
+        async with AdminApi(parse_servers(url)) as api:
+            admin = ConfigRoutes(api, namespace)
             assert [(each.data_id, count) async for each, count in admin.search()] == [("a.yaml", 2), ("b", 2)]
             for wanted in ({"data_id": "a*"}, {"tags": "t"}, {"application": "shop"}, {"content": "*new*"}):
                 found = [each async for each, _ in admin.search(**wanted)]
@@ -110,30 +110,20 @@ def test_admin_operations_on_configs(
         run(backend, work, old if is_old else node.url)
 
 
-def test_raw_response_is_one_of_httpx(backend: str, node: NodeThread) -> None:
-    async def read(response: httpx.Response) -> tuple[int, str, bytes]:
-        return response.status_code, response.headers["Config-Type"], await response.aread()
-
-    async def work() -> None:
-        async with open_client(node.url) as client, Admin(parse_servers(node.url), "public") as admin:
-            await client.config.publish("raw.yaml", "a: 1")
-            query = {"dataId": "raw.yaml", "group": "DEFAULT_GROUP"}
-            assert await admin.read_raw("/nacos/v1/cs/configs", query, read) == (200, "yaml", b"a: 1")
-
-    run(backend, work)
-
-
 def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: NodeThread) -> None:
     async def work(breaking: str) -> None:
         async with open_client(node.url) as client:
             await client.config.publish("a", "1")
             await client.config.publish("a", "2")
-        async with Admin(parse_servers(f"{closed_address()},{node.url}"), "public") as admin:
+        async with AdminApi(parse_servers(f"{closed_address()},{node.url}")) as api:
+            admin = ConfigRoutes(api, "public")
             changed, _ = await admin.history("a")
             await admin.roll_back("a", changed.id)  # the unreachable server is skipped
-        async with Admin(parse_servers(f"{breaking},{node.url}"), "public") as admin:
+        async with AdminApi(parse_servers(f"{breaking},{node.url}")) as api:
+            admin = ConfigRoutes(api, "public")
             assert len(await admin.history("a")) == 3
-        async with Admin(parse_servers(f"{breaking},{node.url}"), "public") as admin:  # it does not avoid that server
+        async with AdminApi(parse_servers(f"{breaking},{node.url}")) as api:  # it does not avoid that server
+            admin = ConfigRoutes(api, "public")
             with pytest.raises(OutcomeUnknown, match="the outcome is unknown"):
                 await admin.roll_back("a", changed.id)
             assert len(await admin.history("a")) == 3, "the write was not repeated at the other server"
@@ -145,7 +135,7 @@ def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: No
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 def test_timeout_is_named_without_internals(backend: str) -> None:
     async def work(url: str) -> None:
-        async with Admin(parse_servers(url), "", timeout_seconds=0.01) as admin:
+        async with AdminApi(parse_servers(url), timeout_seconds=0.01) as admin:
             with pytest.raises(Unreachable, match=r": timed out$"):
                 await admin.request("GET", "/nacos/v3/admin/core/encryption", {})
 

@@ -13,9 +13,10 @@ import h2.connection
 import h2.events
 import pytest
 from anyio.streams.tls import TLSListener, TLSStream
-from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core.client import Unreachable, open_client
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.http.configs import ConfigRoutes
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
@@ -80,8 +81,8 @@ def test_client_and_admin_use_tls(backend: str, tmp_path: Path) -> None:
                 servers = parse_servers(url)
                 tls = tls_for(servers, CERTIFICATE)
                 login = Login("nacos", PASSWORD, tls, timeout_seconds=PATIENCE_S)
-                async with Admin(servers, "public", login, tls=tls, timeout_seconds=PATIENCE_S) as admin:
-                    assert [each.data_id async for each, _ in admin.search()] == ["a"]
+                async with AdminApi(servers, login, tls=tls, timeout_seconds=PATIENCE_S) as admin:
+                    assert [each.data_id async for each, _ in ConfigRoutes(admin, "public").search()] == ["a"]
 
     with NodeThread(tmp_path / "node", admin_password=PASSWORD) as guarded:
         run(backend, work, guarded)

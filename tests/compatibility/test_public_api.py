@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import importlib
 import inspect
 import re
 import subprocess
 import sys
 
 import msgspec
-import pytest
 
 import nacos_core
 from nacos_core.client import Config
@@ -68,26 +66,6 @@ def test_import_loads_no_client_and_no_node() -> None:
 def test_client_does_not_load_the_core() -> None:
     program = "import sys, nacos_core; nacos_core.connect; print('nacos_core._core' in sys.modules)"
     assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S) == "False\n"
-
-
-@pytest.mark.parametrize(
-    ("old", "name"),
-    [
-        ("node", "Node"),
-        ("embedded", "ConfigService"),
-        ("embedded_cluster", "EmbeddedCluster"),
-        ("runtime", "Runtime"),
-        ("naming.model", "Instance"),
-        ("locks.state", "Lock"),
-        ("config.validation", "Strictness"),
-        ("client.configuration", "Config"),
-        ("cli", "main"),
-    ],
-)
-def test_old_path_of_a_public_class_gives_the_same_class(old: str, name: str) -> None:
-    found = getattr(importlib.import_module(f"nacos_core.{old}"), name)
-    assert found is getattr(importlib.import_module(found.__module__), name)
-    assert found.__module__ != f"nacos_core.{old}"
 
 
 def test_import_adds_no_finder_to_the_program() -> None:

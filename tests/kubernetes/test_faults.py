@@ -156,7 +156,7 @@ def test_clock_of_the_leader_that_is_ahead_is_a_trouble_and_fires_nothing(releas
     later = (datetime.now(UTC) + timedelta(hours=1)).isoformat(timespec="seconds")
     as_ann = ("--username", "ann", "--password", "password-of-ann")
     release.tool(0, "config", "set", "sale", "on", "--review", "in an hour", "--at", later, *as_ann)
-    release.tool(0, "review", "approve", "1", "--revision", "1")
+    release.tool(0, "changes", "approve", "request-1", "--revision", "1")
 
     wrong = leader(release)
     right = (wrong + 1) % 3

@@ -53,8 +53,6 @@ def test_nacos_is_changed_one_by_one(nacos: Nacos, tmp_path: Path, monkeypatch: 
     assert (read_all(nacos, nacos.namespace), read_all(nacos, new)) == ({"a.yml": "v: 2"}, {"n.txt": "n"})
     assert new in nacos.run("namespace", "list").out
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
-    undone = nacos.run("config", "undo", "1")
-    assert (undone.code, "records no applies" in undone.err) == (1, True)
 
     async def publish_before_writing(*_: object) -> bool:
         publish(nacos, "a.yml", "theirs")

@@ -7,13 +7,13 @@ import zipfile
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core import ServerRefused
 from nacos_core.client import own_writes
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import open_server
+from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.location import is_before
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
@@ -65,7 +65,7 @@ def test_commands_for_configurations(nacos: Nacos, namespace: str, tmp_path: Pat
     assert config("import", tmp_path / "a.zip", "--policy", "overwrite") == (0, "2 published\n", "")
 
 
-@pytest.mark.parametrize("tool", ["namespace", "user", "review", "cluster"])
+@pytest.mark.parametrize("tool", ["namespace", "user", "cluster"])
 def test_command_for_a_later_api_names_the_version(nacos: Nacos, tool: str) -> None:
     refused = nacos.run(tool, "list")
     assert (refused.code, "it is Nacos 2." in refused.err) == (1, True), refused
@@ -117,7 +117,7 @@ def test_condition_holds_over_http(nacos: Nacos, namespace: str) -> None:
 async def test_copy_never_replaces_a_concurrent_publication(nacos: Nacos, namespace: str) -> None:
     publish(nacos, "a", "theirs")
     login = Login("nacos", nacos.password, timeout_seconds=PATIENCE_S) if nacos.password else None
-    async with Admin(parse_servers(nacos.url), namespace, login, timeout_seconds=PATIENCE_S) as admin:
+    async with AdminApi(parse_servers(nacos.url), login, timeout_seconds=PATIENCE_S) as admin:
         with pytest.raises(configs.Changed):
             await configs.publish(await open_server(admin), namespace, Config("g", "a", "ours"), expected="0" * 32)
     assert read_all(nacos, namespace) == {"a": "theirs"}
@@ -142,7 +142,6 @@ def test_folder_is_applied_one_by_one(
     assert (read_all(nacos, namespace), read_all(nacos, new)) == ({"a.yml": "v: 2"}, {"n.txt": "n"})
     assert new in nacos.http.get("v1/console/namespaces").text
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
-    assert "records no applies" in nacos.run("config", "undo", "1").err
 
     async def publish_before_writing(*_: object) -> bool:
         publish(nacos, "a.yml", "theirs")

@@ -7,6 +7,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core import NotSupported
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.servers import parse_servers
+from support.patience import PATIENCE_S
+
 if TYPE_CHECKING:
     from pathlib import Path
 
@@ -15,24 +21,19 @@ if TYPE_CHECKING:
 COMMANDS = {
     "config": [
         "rollback a 1",
-        "applies",
-        "undo 1",
         "gray list a",
         "gray start a 2 --percent 10",
         "gray promote a",
         "gray stop a",
     ],
-    "rollout": ["start a 2", "wait a", "status a", "list", "pause a", "continue a", "abort a"],
     "namespace": ["protect dev", "unprotect dev"],
-    "review": [
-        "list",
-        "show 1",
-        "approve 1 --revision 1",
-        "reject 1",
-        "withdraw 1",
-        "submit 1",
-        "renew 1",
-        "schedule 1 --now",
+    "changes": [
+        "approve request-1 --revision 1",
+        "reject request-1",
+        "withdraw request-1",
+        "submit request-1",
+        "renew request-1",
+        "schedule request-1 --now",
     ],
     "cluster": ["list", "add 127.0.0.1:1", "remove 127.0.0.1:1", "transfer", "finish-upgrade"],
     "token": ["list", "remove ci"],
@@ -60,6 +61,8 @@ def test_request_for_a_review_publishes_nothing(nacos: Nacos) -> None:
 
 
 @pytest.mark.without_grpc
-def test_wrong_path_is_not_blamed_on_nacos(nacos: Nacos) -> None:
-    nacos.url, nacos.password = f"{nacos.url}/wrong", None
-    assert "add that path to its address" in nacos.run("review", "list").err
+async def test_wrong_path_is_not_blamed_on_nacos(nacos: Nacos) -> None:
+    fields = {"namespaceId": "", "pageSize": 2000, "state": "pending"}
+    async with AdminApi(parse_servers(f"{nacos.url}/wrong"), timeout_seconds=PATIENCE_S) as admin:
+        with pytest.raises(NotSupported, match="add that path to its address"):
+            await Remote(admin, "public").send("GET", "/nacos/v3/admin/review/request/list", **fields)

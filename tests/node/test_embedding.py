@@ -51,7 +51,7 @@ def post(path: str, form: str, *headers: str) -> bytes:
 async def test_node_is_ready_in_the_block_and_removed_after_it() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_node(port=0) as node:
-            assert node.is_ready
+            assert node.is_serving
             assert node.http_port is not None
             assert node.grpc_port == node.http_port + 1000
             assert node.address == f"127.0.0.1:{node.http_port}"
@@ -72,7 +72,7 @@ def test_public_names_are_listed() -> None:
 
 async def test_repr_shows_the_address() -> None:
     async with nacos_core.open_node(port=0) as node:
-        assert repr(node) == f"<nacos_core.Node {node.address} is_ready=True>"
+        assert repr(node) == f"<nacos_core.Node {node.address} is_serving=True>"
 
 
 async def test_published_content_can_be_read_and_published_again() -> None:

@@ -182,7 +182,7 @@ async def test_minority_refuses_writes_and_still_serves_reads() -> None:
             with pytest.raises(nacos_core.NotReady):
                 await left.config.get_linearizable("a")
             await content_at(left, "a", b"1")
-            assert left.is_ready, "readiness never waits for a leader"
+            assert left.is_serving, "readiness never waits for a leader"
 
 
 @pytest.mark.thorough
@@ -337,7 +337,7 @@ async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> No
             for number in range(3):
                 await cluster.start(number)
             with trio.fail_after(PATIENCE_S):
-                while not all(node.is_ready for node in cluster.nodes):  # noqa: ASYNC110
+                while not all(node.is_serving for node in cluster.nodes):  # noqa: ASYNC110
                     await trio.sleep(0.01)
             assert not any(node.raft.leader_id for node in cluster.nodes)
             nursery.cancel_scope.cancel()

@@ -47,7 +47,7 @@ async def test_node_without_sockets_stops_although_the_program_ignores_the_panic
         async with nacos_core.open_node(port=None) as node:
             with suppress(Exception):
                 node.hub.provoke_panic(in_change=True)
-            readiness.append(node.is_ready)
+            readiness.append(node.is_serving)
             if goes_on:
                 await trio.sleep_forever()
     assert readiness == [False]

@@ -224,9 +224,15 @@ def unpack(archive: Path, folder: Path) -> Path:
     return folder / "data"
 
 
+APPLY_FIELDS = ("id", "time", "user", "message", "namespaces")
+"""Those fields of a recorded apply that its change shows."""
+
+
 def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
     """Return missing and changed values of `recorded`; additional fields in `found` are allowed."""
     compare: Callable[[Any, Any, str], list[str]] = differences
+    if where == "/applies":
+        recorded = [{name: each[name] for name in APPLY_FIELDS} for each in recorded]
     if isinstance(recorded, dict) and isinstance(found, dict):
         return [
             each

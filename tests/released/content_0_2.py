@@ -99,12 +99,19 @@ def read(port: int) -> dict[str, Any]:
         "agent": get(f"{ADMIN}/ai/a2a/version/list", agentName="agent"),
         "skill": get(f"{ADMIN}/ai/skills/version", skillName="skill", version="1.0.0"),
         "webhooks": get(f"{ADMIN}/core/webhook/list"),
-        "applies": get(f"{ADMIN}/cs/apply/list", namespaceId="prod"),
+        "applies": read_applies(port),
         "rollouts": get(f"{ADMIN}/cs/rollout/list", **PROD, dataId="b.yaml"),
         "protections": get(f"{ADMIN}/review/protection/list"),
         "request": get(f"{ADMIN}/review/request", id=1),
         "locks": get("/nacos/v3/console/core/lock/list"),
     }
+
+
+def read_applies(port: int) -> list[dict[str, Any]]:
+    """Return the applies of `prod` by their numbers, the newest first."""
+    answers = {id: Server(port).ask("GET", f"{ADMIN}/change", id=f"apply-{id}") for id in range(9, 0, -1)}
+    found = [each.json["data"]["change"] | {"id": id} for id, each in answers.items() if each.status == 200]
+    return [{name: each[name] for name in content.APPLY_FIELDS} for each in found if "prod" in each["namespaces"]]
 
 
 def record(

@@ -191,7 +191,7 @@ def test_removed_member_is_not_ready_and_says_why() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, removed = await by_role(nodes)
         await nodes[leader].cluster.change_members(RemoveMember(removed))
-        await until(lambda: not nodes[removed].is_ready, 2)
+        await until(lambda: not nodes[removed].is_serving, 2)
         status, shown = await health(nodes[removed])
         assert (status, shown["problems"]) == (503, [shown["reason"]])
         assert "was removed from its cluster" in shown["reason"]
@@ -231,7 +231,7 @@ def test_member_whose_state_differs_stops_serving_until_it_is_repaired() -> None
             assert (await ask(nodes[bad], "/nacos/v1/cs/configs?dataId=a&group=g"))[0] == 503
             await until(lambda: leader in (client.server or "") and kinds(nodes[leader]) == ["state_differs"], 3)
             found.clear()
-            await until(lambda: nodes[bad].is_ready, 1)
+            await until(lambda: nodes[bad].is_serving, 1)
             assert (await ask(nodes[bad], "/nacos/v1/cs/configs?dataId=a&group=g"))[0] == 404
 
     play(story)

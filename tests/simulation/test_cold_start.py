@@ -30,7 +30,7 @@ def test_member_with_silent_peers_refuses_lists_until_it_has_loaded() -> None:
         assert "300 s after its start (--distro-load-timeout-ms)" in nodes["n1"].standing.why_not_ready()
         await nodes["n2"].config.publish("app", "missed")
         nodes.heal()
-        while not nodes["n1"].is_ready:  # noqa: ASYNC110
+        while not nodes["n1"].is_serving:  # noqa: ASYNC110
             await trio.sleep(0.001)
         assert nodes.listed("n1") == ["10.0.0.2"]
         assert nodes["n1"].config.get("app") is not None

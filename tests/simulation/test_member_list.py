@@ -104,7 +104,7 @@ class Site(trio.abc.Instrument):
                 await trio.sleep(0.02)
 
     async def ready(self, hosts: str) -> None:
-        await self.until(lambda: all(self.machines[each].process and self[each].is_ready for each in hosts))
+        await self.until(lambda: all(self.machines[each].process and self[each].is_serving for each in hosts))
 
     async def write(self, host: str, content: str) -> None:
         with trio.fail_after(15):
@@ -280,7 +280,7 @@ async def test_majority_without_data_is_reported(site: Site) -> None:
     await site.until(lambda: site.troubles("c"))
     assert site.troubles("c") == [("lost_data", "ab")]
     await site.until(lambda: "cluster recover" in site.cluster("a").waiting_for)
-    assert (site["a"].is_ready, site.read("c")) == (False, "first")
+    assert (site["a"].is_serving, site.read("c")) == (False, "first")
 
 
 # --- new addresses ---------------------------------------------------------------------------------------------------
@@ -351,7 +351,7 @@ async def test_copies_that_cannot_reach_each_other_have_one_leader(site: Site) -
         site.start(host, "ab", folder=folder)
     site.separate("a", "b")
     await trio.sleep(5)
-    assert (site.leading, site["b"].is_ready) == ({"a"}, False)
+    assert (site.leading, site["b"].is_serving) == ({"a"}, False)
     assert site.cluster("b").waiting_for.startswith("waiting for a:8848")
 
 

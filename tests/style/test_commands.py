@@ -18,19 +18,11 @@ def find_files(pattern: str) -> set[str]:
 
 def test_commands_have_no_routes_and_one_parser():
     assert find_files(r"/v[123]/|import argparse|import httpx") == set()
-    assert find_files(r"client\.admin import|client\.http\.(?!fallback)|administration\.remote|any_server") == {
-        "migrate.py"
-    }
+    assert find_files(r"client\.http\.(?!fallback)|administration\.remote|any_server") == {"migrate.py"}
 
 
-def test_only_older_names_use_a_private_part_of_the_client():
-    assert find_files(r"client\._(?!older\.)") == set()
-    assert find_files(r"client\._older") == {
-        "changes/review.py",
-        "changes/rollout.py",
-        "config/applies.py",
-        "value/command.py",
-    }
+def test_commands_use_no_private_part_of_the_client():
+    assert find_files(r"client\._") == set()
 
 
 @pytest.mark.parametrize("group", ["config", "naming", "changes", "value", "cluster"])

@@ -30,7 +30,7 @@ LAYERS = (
     "migration integrations",
     "testing",
     "tools",
-    "cli moved container pytest_plugin __init__ __main__",
+    "cli container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
 SERVER_SIDE = {"settings", "replication", "consensus", "server", "features", "old_data", "node"}

@@ -90,7 +90,7 @@ class Nodes:
 
     def _is_ready(self, name: str) -> bool:
         process = self.machines[name].process
-        return process is not None and process.node.is_ready
+        return process is not None and process.node.is_serving
 
     # --- methods of ``Owner``
 

@@ -153,7 +153,7 @@ class Fleet:
 
     def is_ready(self, name: str) -> bool:
         process = self.nodes.machines[name].process
-        return process is not None and process.nursery is not None and process.node.is_ready
+        return process is not None and process.nursery is not None and process.node.is_serving
 
     def connect(self, name: str, ip: str, *, grpc: bool = False):
         ours, theirs = trio.testing.memory_stream_pair()

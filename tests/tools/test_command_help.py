@@ -61,7 +61,7 @@ def test_help_lists_commands_with_summaries(capsys: pytest.CaptureFixture[str]) 
         cli.main(["--help"])
     lines = [line.split(maxsplit=1) for line in capsys.readouterr().out.splitlines()]
     assert {line[0]: line[1] for line in lines if len(line) == 2 and line[0] in cli.SUMMARIES} == cli.SUMMARIES
-    assert cli.SUMMARIES.keys() == cli.TOOLS.keys() - {"review", "rollout"} | {"serve"}
+    assert cli.SUMMARIES.keys() == cli.TOOLS.keys() | {"serve"}
 
 
 def complete(script: str, *words: str) -> set[str]:
@@ -89,7 +89,7 @@ def test_bash_completes_commands_options_and_values(capsys: pytest.CaptureFixtur
     assert complete(script, "nacos-core", "--dn") == {"--dns-port"}
     assert complete(script, "nacos-core", "changes", "w") == {"wait", "withdraw"}
     assert complete(script, "nacos-core", "value", "set", "a", "--st") == {"--steps"}
-    assert complete(script, "nacos-core", "config", "app") == {"apply"}, "older names are not offered"
+    assert complete(script, "nacos-core", "config", "app") == {"apply"}
 
 
 def test_control_characters_are_escaped_in_output(capsys: pytest.CaptureFixture[str]) -> None:

@@ -221,7 +221,7 @@ def test_commands_take_the_id_of_a_change_and_familiar_spellings(server, run):
     assert "no version of" in run(f"config rollback b {id}", 1)
     run(f"config rollback a {id}")
     assert run("config -n public get a") == run(f"config get a --event {id}") == "-noverify -Xmx1g"
-    assert "\na " in run("config ls --con '*Xmx*'")
+    assert "\na " in run("config ls --content '*Xmx*'")
     run("config delete a")
     assert "removed a" in run("changes --since 1h30m")
-    assert "Took back" in run(f"config undo {json.loads(run('value set n 1 --json'))['changeId']}")
+    assert "Took back" in run(f"changes undo {json.loads(run('value set n 1 --json'))['changeId']}")

@@ -119,7 +119,7 @@ def test_way_back_shows_its_difference_and_asks(prod, line):
 
 @pytest.mark.parametrize(
     "line",
-    ["value rollback n 1", "config undo change-3", pytest.param(f"changes undo change-3 --at {LATER}", id="later")],
+    ["value rollback n 1", "changes undo change-3", pytest.param(f"changes undo change-3 --at {LATER}", id="later")],
 )
 def test_declined_way_back_leaves_no_change(prod, line):
     type_in("value set n 1")

@@ -31,8 +31,6 @@ LITERAL = re.compile(r"(`[^`]*`)|(\$\{\{.*?}}|\"\$\(.*?\)\"|(?<![\w-])--[a-z][a-
 class Command(NamedTuple):
     path: str
     parser: click.Command
-    is_listed: bool
-    """False: ``--help`` hides this older name."""
     below: list[Command]
 
 
@@ -43,17 +41,17 @@ class Row(NamedTuple):
     text: str
 
 
-def read_command(path: str, parser: click.Command, *, is_listed: bool) -> Command:
+def read_command(path: str, parser: click.Command) -> Command:
     """Return a command with those below it."""
     named = parser.commands if isinstance(parser, click.Group) else {}
-    below = [read_command(f"{path} {name}", it, is_listed=is_listed and not it.hidden) for name, it in named.items()]
-    return Command(path, parser, is_listed, below)
+    below = [read_command(f"{path} {name}", it) for name, it in named.items()]
+    return Command(path, parser, below)
 
 
 def read_commands() -> list[Command]:
-    """Return the commands in the order of the help, and then the older names."""
-    modules = {name: import_module(TOOLS[name]) for name in (*SUMMARIES, *TOOLS) if name in TOOLS}
-    return [read_command(name, module.main, is_listed=name in SUMMARIES) for name, module in modules.items()]
+    """Return the commands in the order of the help."""
+    modules = {name: import_module(TOOLS[name]) for name in SUMMARIES if name in TOOLS}
+    return [read_command(name, module.main) for name, module in modules.items()]
 
 
 def flatten(commands: list[Command]) -> Iterator[Command]:
@@ -125,8 +123,7 @@ def show_command(command: Command, shared: dict[str, Row]) -> Iterator[str]:
 
 def list_commands() -> Iterator[str]:
     commands = list(flatten(read_commands()))
-    listed = [each for each in commands if each.is_listed]
-    counts = Counter(row for each in listed for row in list_rows(each.parser))
+    counts = Counter(row for each in commands for row in list_rows(each.parser))
     flags = " ".join(SHARED.values()).split()
     shared = {flag: next(row for row, _ in counts.most_common() if row.flag == flag) for flag in flags}
 
@@ -138,9 +135,5 @@ def list_commands() -> Iterator[str]:
     yield from ("", "## Shared options")
     for heading, own in SHARED.items():
         yield from ("", f"### {heading}", *show_table([shared[flag] for flag in own.split()]))
-    for each in listed:
+    for each in commands:
         yield from show_command(each, shared)
-    if older := [each for each in commands if not each.is_listed and not each.below]:
-        yield from ("", "## Older names", "", "These commands still work, but `--help` does not list them.")
-        yield from ("", "| Command | Purpose |", "|---|---|")
-        yield from (f"| `{each.path}` | {to_markdown(each.parser.help or '')} |" for each in older)

@@ -9,7 +9,6 @@ client. Both also administer a server, as in ``client.values`` and ``client.chan
 
 from importlib import import_module
 from importlib.util import find_spec
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import (
@@ -38,7 +37,6 @@ if TYPE_CHECKING:
     from nacos_core.client.naming import NamingClient
     from nacos_core.client.opening import Client, open_client
     from nacos_core.client.services import ServiceName
-    from nacos_core.client.states import States
     from nacos_core.domain.naming.model import Instance, Service
 
 __all__ = [
@@ -71,12 +69,9 @@ __all__ = [
     "Service",
     "ServiceName",
     "SettingsError",
-    "States",
     "Unreachable",
     "open_client",
 ]
-
-__path__.append(str(Path(__file__).parents[1] / "moved" / "client"))  # former import paths
 
 
 _MODULES: Final = {
@@ -89,7 +84,6 @@ _MODULES: Final = {
     "Client": "client.opening",
     "open_client": "client.opening",
     "ServiceName": "client.services",
-    "States": "client.states",
     "Instance": "domain.naming.model",
     "Service": "domain.naming.model",
 }

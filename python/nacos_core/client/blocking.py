@@ -48,7 +48,6 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.keys import BlockingKeys
     from nacos_core.client.administration.matches import BlockingMatches
     from nacos_core.client.administration.namespaces import BlockingNamespaces
-    from nacos_core.client.administration.older_names import BlockingOlderNames
     from nacos_core.client.administration.places import BlockingPlaces
     from nacos_core.client.administration.values import BlockingValues
     from nacos_core.client.administration.webhooks import BlockingWebhooks
@@ -319,7 +318,6 @@ class BlockingClient:
     backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")
     places: LazyPart["BlockingPlaces"] = LazyPart("places", "Places")
     matches: LazyPart["BlockingMatches"] = LazyPart("matches", "Matches")
-    _older: LazyPart["BlockingOlderNames"] = LazyPart("older_names", "OlderNames")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
         if not callable(open):

@@ -1,6 +1,5 @@
 """Parse addresses of servers."""
 
-import logging
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -9,8 +8,6 @@ from urllib.parse import urlsplit
 
 from nacos_core import limits
 from nacos_core.errors import SettingsError
-
-_logger = logging.getLogger(__name__)
 
 DEFAULT_PORT = 8848
 DEFAULT_CONTEXT_PATH: Final = "/nacos"
@@ -103,8 +100,8 @@ def _parse(text: str, grpc_port_offset: int) -> ServerAddress:
         raise SettingsError(
             f"invalid port in {shown!r}: it and the gRPC port ({grpc_port_offset:+}) must be 1 to 65535"
         )
-    if parts.username is not None:  # no error, because version 0.1.0 accepted such addresses
-        _logger.warning("ignoring the login in the address of %s: give name and password separately", parts.hostname)
+    if parts.username is not None:
+        raise SettingsError(f"the address {shown!r} has a login in it: give the user name and the password separately")
     return ServerAddress(
         parts.hostname,
         port,

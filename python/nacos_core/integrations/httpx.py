@@ -10,7 +10,6 @@ from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, overload
 
-import httpx
 import httpx2
 
 from nacos_core.client import Client
@@ -21,6 +20,12 @@ from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
 from nacos_core.integrations.balancing import Balancer, Call, Failure
 
+try:
+    import httpx
+except ModuleNotFoundError:  # only httpx2 is a dependency of this package
+    if not TYPE_CHECKING:
+        httpx = httpx2
+
 Library: TypeAlias = Any
 """One of the two modules."""
 Request: TypeAlias = httpx.Request | httpx2.Request
@@ -28,7 +33,7 @@ Response: TypeAlias = httpx.Response | httpx2.Response
 Transport: TypeAlias = httpx.BaseTransport | httpx.AsyncBaseTransport | httpx2.BaseTransport | httpx2.AsyncBaseTransport
 
 _LIBRARIES: Final[tuple[Library, ...]] = tuple(dict.fromkeys((httpx, httpx2)))
-"""After ``httpx2.alias_httpx``, they are one module."""
+"""Without httpx, and after ``httpx2.alias_httpx``, they are one module."""
 _LIMITS: Final = {"max_connections": 100, "max_keepalive_connections": 20, "keepalive_expiry": 1.5}
 """gunicorn closes an idle connection after 2 s and uvicorn after 5 s. A POST that is sent at that moment would fail."""
 

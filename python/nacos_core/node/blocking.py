@@ -61,7 +61,6 @@ class BlockingNode(WithBlockingClient, Part[Node]):
         """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
         return self._node.is_serving
 
-    is_ready = is_serving
     encryption_status = blocking(Node.encryption_status)
     finish_upgrade = blocking(Node.finish_upgrade)
     drain = blocking(Node.drain)

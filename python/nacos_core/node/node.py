@@ -68,7 +68,7 @@ class Node(NodeParts, Visited, WithClient):
 
     def __repr__(self) -> str:
         place = "without sockets" if self.http_port is None else self.address
-        return f"<nacos_core.Node {place} is_ready={self.is_ready}>"
+        return f"<nacos_core.Node {place} is_serving={self.is_serving}>"
 
     @property
     def host(self) -> str:
@@ -145,11 +145,6 @@ class Node(NodeParts, Visited, WithClient):
     def is_serving(self) -> bool:
         """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
         return self._standing.is_serving and self._hub.damage is None
-
-    @property
-    def is_ready(self) -> bool:
-        """Return `is_serving`, under its name up to version 0.3. The readiness probe has further conditions."""
-        return self.is_serving
 
     @awaited
     async def encryption_status(self) -> "EncryptionStatus":

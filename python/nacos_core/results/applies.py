@@ -12,7 +12,7 @@ from nacos_core.results.values import ValueUser
 
 
 class ApplySummary(msgspec.Struct, rename="camel"):
-    """An apply, as far as the user may view its configurations."""
+    """An apply."""
 
     id: int
     time: int
@@ -22,53 +22,10 @@ class ApplySummary(msgspec.Struct, rename="camel"):
     created_count: int
     changed_count: int
     removed_count: int
-    undoes: int | None
-    """The apply that this one has taken back."""
-    undone_by: int | None
-    """The apply that has taken this one back."""
     values_count: int
     change_id: str
 
     changed_at = Time("time")
-
-
-class AppliedConfig(msgspec.Struct, rename="camel"):
-    """A change of an apply."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    operation: str
-    """I (created), U (changed) or D (removed)."""
-    event_id: int
-    """Its event in the history."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-
-
-class AppliedValue(msgspec.Struct, rename="camel"):
-    """A change of a named value in an apply."""
-
-    namespace_id: str
-    name: str
-    operation: str
-    """I (created), U (changed) or D (removed)."""
-
-    namespace = Alias[str]("namespace_id")
-
-
-class ApplyDetails(msgspec.Struct, rename="camel"):
-    """An apply with its changes."""
-
-    summary: ApplySummary
-    changes: list[AppliedConfig]
-    values: list[AppliedValue]
-
-    @property
-    def change_id(self) -> str:
-        """The id of its change."""
-        return self.summary.change_id
 
 
 Standing: TypeAlias = Literal["confirmed", "other-user", "exported", "changed", "unconfirmed"]

@@ -11,7 +11,7 @@ from typing import Final, Literal, TypeAlias
 from nacos_core.common.strictness import Strictness
 from nacos_core.system.networks import parse_networks
 
-_logger = logging.getLogger("nacos_core.options")
+_logger = logging.getLogger(__name__)
 
 Auth: TypeAlias = bool | Literal["console", "observe"]
 """Who must log in: True for all clients, else only people. ``"observe"`` also reports who would be refused."""

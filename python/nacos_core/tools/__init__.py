@@ -24,9 +24,7 @@ TOOLS: Final = {
     "naming": "nacos_core.tools.naming.command",
     "permission": "nacos_core.tools.accounts.permission",
     "restore": "nacos_core.tools.backup.restore",
-    "review": "nacos_core.tools.changes.review",
     "role": "nacos_core.tools.accounts.role",
-    "rollout": "nacos_core.tools.changes.rollout",
     "run": "nacos_core.tools.agents.run",
     "signing-key": "nacos_core.tools.accounts.signing_key",
     "status": "nacos_core.tools.status",
@@ -69,4 +67,4 @@ SUMMARIES: Final = {
     "doctor": "check why clients cannot use a server, and name the remedy",
     "completion": "print the completion script for bash, zsh or fish",
 }
-"""Summary of each command, in the order of ``--help``. Older names have none."""
+"""Summary of each command, in the order of ``--help``."""

@@ -21,8 +21,7 @@ if TYPE_CHECKING:
 _EPILOG: Final = """\
 Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file
 of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
-generates a password and prints it.
-The commands review and rollout still work: they are older names of parts of changes."""
+generates a password and prints it."""
 _EPILOG_WITHOUT_CORE: Final = """\
 This installation has no Rust core. These commands need it: serve, dev, restore,
 cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
@@ -76,7 +75,7 @@ def build_serve(start: Callable[[dict[str, object]], int] | None = None, *, show
         flag("--version", help="print the version and exit"),
         click.help_option("--help-all", cls=Option, help="show all options and exit"),
         option("--config", metavar="FILE", type=kinds.FILE_NAME, help="TOML file with the same options"),
-    )(_Serve(name="", callback=start, params=parameters, help=description, epilog=epilog, abbreviates=False))
+    )(_Serve(name="", callback=start, params=parameters, help=description, epilog=epilog))
 
 
 class Program(Group):
@@ -90,7 +89,7 @@ class Program(Group):
         return shell_complete(self, {}, "nacos-core", COMPLETION_VARIABLE, instruction)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the commands of this installation, without the older names."""
+        """Return the commands of this installation."""
         return [name for name in SUMMARIES if HAS_CORE or name != "dev"]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:

@@ -101,7 +101,7 @@ def test_snapshot_on_a_slow_link_causes_no_election() -> None:
         nodes.machines[late].start()
         await until(lambda: nodes.machines[late].process and nodes[late].raft.leader_id)
         nodes.kill(other)
-        await until(lambda: nodes[late].is_ready, 12)
+        await until(lambda: nodes[late].is_serving, 12)
         assert content(nodes, late, "large")
         assert (nodes[leader].raft.is_leader, log(nodes, leader).term) == (True, term)
 
@@ -120,7 +120,7 @@ def test_member_without_a_leader_serves_its_last_write() -> None:
         await until(lambda: nodes.machines[name].process and nodes[name].raft.is_asking_leader)
         await until(lambda: not nodes[name].raft.catching_up_reason(), 3.1)
         await trio.sleep(DISTRO_LOAD_SECONDS - 5)  # the others are silent, and may have instances
-        await until(lambda: nodes[name].is_ready)
+        await until(lambda: nodes[name].is_serving)
         assert content(nodes, name) == b"last"
 
     play(story)
@@ -238,7 +238,7 @@ def play_two_histories(seed: int) -> None:
         nodes.machines[holder].start()
         for _ in range(1500):
             await trio.sleep(0.01)
-            assert not nodes[holder].is_ready, "it serves its own history"
+            assert not nodes[holder].is_serving, "it serves its own history"
         assert troubles(nodes, holder) == ["other_history", "no_spare"]
         assert troubles(nodes, absent) == ["other_history", "no_spare"], "the majority is not behind"
         await nodes[absent].config.publish("app", "still works")
@@ -247,7 +247,7 @@ def play_two_histories(seed: int) -> None:
             nodes.kill(name)
         nodes.machines[holder].start()
         await trio.sleep(30)
-        assert (nodes[holder].is_ready, troubles(nodes, holder)[0]) == (False, "other_history")
+        assert (nodes[holder].is_serving, troubles(nodes, holder)[0]) == (False, "other_history")
         assert (log(nodes, holder).last_index, log(nodes, holder).last_term) == kept
         assert content(nodes, holder) == b"lost 3"
 

@@ -101,9 +101,9 @@ def test_member_that_fails_a_command_stops_serving_and_repairs_itself(
             break_namespaces(members[at])
         assert await apply(next(node for at, node in enumerate(members) if at not in failing), CREATE) is True
         await until(lambda: troubles(members[failing[0]]) == ["state_differs"], 0.8, 0.001)
-        assert not members[failing[0]].is_ready
+        assert not members[failing[0]].is_serving
         await until(lambda: repairs(members) == [int(at in failing) for at in range(count)], 10)
-        await until(lambda: all(node.is_ready and not troubles(node) for node in members), 10)
+        await until(lambda: all(node.is_serving and not troubles(node) for node in members), 10)
         assert all(node.state_machine[Namespaces].get("dev") for node in members)
         assert not any(members[at].raft.is_leader for at in failing)
 
@@ -145,7 +145,7 @@ def test_entry_that_fails_on_all_members_does_not_stop_them(remains: tuple[str, 
             await apply(members[1], CREATE)
         await trio.sleep(1.5)
         assert repairs(members) == ([0, 1, 1] if any(remains) else [0, 0, 0])
-        assert all(node.is_ready and not troubles(node) for node in members)
+        assert all(node.is_serving and not troubles(node) for node in members)
         await members[1].config.publish("b", "1")
         assert are_equal(members)
 
@@ -160,7 +160,7 @@ def test_dispute_overwrites_nothing_until_the_absent_member_decides_it() -> None
         corrupt(leader)
         await other.config.publish("b", "1")
         await until(lambda: troubles(leader) == troubles(other) == ["state_disputed"], INTERVAL_SECONDS + 5)
-        assert (leader.is_ready, other.is_ready, repairs([leader, other])) == (True, True, [0, 0])
+        assert (leader.is_serving, other.is_serving, repairs([leader, other])) == (True, True, [0, 0])
         await nodes.start(absent.raft.node_id)
         await until(lambda: repairs([leader, other]) == [1, 0] and not troubles(other), 10)
         assert leader.hub.configs.get(*KEY) is None
@@ -212,8 +212,8 @@ def test_members_serve_again_if_the_only_right_one_dies_during_their_repair() ->
         await until(lambda: all(troubles(node) == ["state_differs"] for node in others), 1, 0.001)
         nodes.kill(leader.raft.node_id)
         await trio.sleep(LEADERLESS_SECONDS / 2)
-        assert not any(node.is_ready or node.raft.is_leader for node in others)
-        await until(lambda: all(node.is_ready for node in others), LEADERLESS_SECONDS + 5)
+        assert not any(node.is_serving or node.raft.is_leader for node in others)
+        await until(lambda: all(node.is_serving for node in others), LEADERLESS_SECONDS + 5)
 
     play(story)
 
@@ -305,7 +305,7 @@ def test_wrong_members_that_agreed_meanwhile_do_not_outvote_the_right_one() -> N
         await until(lambda: all(troubles(node) == ["state_differs"] for node in others), 1, 0.001)
         name = leader.raft.node_id
         nodes.kill(name)
-        await until(lambda: all(node.is_ready for node in others), 12)
+        await until(lambda: all(node.is_serving for node in others), 12)
         await nodes.start(name)
         await until(lambda: all(node.state_machine[Namespaces].get("dev") for node in (nodes[name], *others)), 15)
 

@@ -1,4 +1,4 @@
-"""The line that `nacos-core rollout` prints about a rollout."""
+"""The line that the commands print about a rollout."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ TESTS = {
     "cryptography": "test_certificates.py",
     "dnspython": "test_dns_answers.py",
     "h2": "test_grpc_engine.py test_client_bursts.py",
-    "httpx": "test_client_admin.py test_secure_calls.py",
+    "httpx": "test_secure_calls.py",
     "httpx2": "test_http_connections.py test_outbound.py",
     "jsonschema-rs": "test_schemas.py",
     "msgspec": "test_released_data.py",

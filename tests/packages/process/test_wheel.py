@@ -26,10 +26,10 @@ from test_go import QUICK_BUILD
 
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
 INSTALL = (sys.executable, "-m", "pip", "install", "--no-deps", "--no-build-isolation", "--ignore-installed")
-UNOPTIMIZED = "--profile quick --features tls " + " ".join(
+UNOPTIMIZED = "--profile quick " + " ".join(
     f"--config profile.quick.package.{name}.opt-level=0" for name in ("nacos-core", "nacos-core-python")
 )
-"""Options of maturin that reuse the libraries of the tests. `--features tls` is from the manual of version 0.1."""
+"""Options of maturin that reuse the libraries of the tests."""
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]  # for the compiler on a busy machine
 
 
@@ -137,7 +137,7 @@ def installed(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     # Without this variable, the network guard of the tests lets pip download the dependencies from a package index.
     del environment["PYTHONPATH"]
     pip = [sys.executable, "-m", "pip", "--python", folder / "bin" / "python"]
-    install = [*pip, "install", "--quiet", f"{wheel}[testing,requests]"]
+    install = [*pip, "install", "--quiet", f"{wheel}[testing,httpx,requests]"]
     frameworks = ("flask", "fastapi", "django", "gunicorn", "uvicorn")
     subprocess.run([*install, *frameworks], env=environment, check=True, timeout=300)
     return folder

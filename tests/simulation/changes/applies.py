@@ -42,7 +42,7 @@ class Applies:
         self.applied_count = 0
         self._journal = journal
         self._users = users
-        self._latest_id = 0
+        self._latest_id = ""
         self._refused: list[str] = []
         """The contents of refused applies."""
 
@@ -72,7 +72,7 @@ class Applies:
 
     async def _act(self, user: User) -> None:
         if self._latest_id and user.rng.random() < UNDO_SHARE:
-            await user.send("POST", f"{APPLY_PATH}/undo", id=self._latest_id)
+            await user.send("POST", "/nacos/v3/admin/change/undo", id=self._latest_id)
             return
         one, other = [await _read_account(user, data_id) for data_id in user.rng.sample(ACCOUNTS, 2)]
         if one is None or other is None or not (one.balance or other.balance):
@@ -97,7 +97,7 @@ class Applies:
         if answer.is_refused:
             self._refused += contents
         elif answer.is_done:
-            self._latest_id = answer.data["id"]
+            self._latest_id = answer.data["changeId"]
             self.applied_count += 1
             if not all(self._journal.publications[content] for content in contents):
                 raise Violation("Acknowledged Stays", f"apply {self._latest_id} has not published {contents}")

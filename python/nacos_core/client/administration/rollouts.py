@@ -75,12 +75,6 @@ def _key_of(rollout: RolloutStatus) -> dict[str, str]:
     return {"namespaceId": rollout.namespace_id, "groupName": rollout.group_name, "dataId": rollout.data_id}
 
 
-async def list_requests(remote: Remote, state: str, namespace: str) -> list[ReviewRequest]:
-    """Return the requests with a state. Unlike a change, they cost the server no question to other members."""
-    page = await remote.send("GET", f"{REQUEST_PATH}/list", namespaceId=namespace, state=state, pageSize=_LISTED_COUNT)
-    return decode(page["pageItems"], list[ReviewRequest])
-
-
 async def refresh[Answer](read: Callable[[], Awaitable[Answer]]) -> Answer:
     """Wait a moment, and return the result of ``read``. Try again during an outage."""
     began_at = anyio.current_time()
@@ -103,7 +97,11 @@ async def read_status(remote: Remote, id: AnyChange) -> Status:
 
 
 async def _find_pending(remote: Remote, number: int | None, namespace: str) -> ReviewRequest | None:
-    return next((each for each in await list_requests(remote, "pending", namespace) if each.id == number), None)
+    """Return a pending request. Unlike a change, the list costs the server no question to other members."""
+    page = await remote.send(
+        "GET", f"{REQUEST_PATH}/list", namespaceId=namespace, state="pending", pageSize=_LISTED_COUNT
+    )
+    return next((each for each in decode(page["pageItems"], list[ReviewRequest]) if each.id == number), None)
 
 
 async def follow(remote: Remote, status: Status, progress: Callable[[Status], object] | None) -> None:

@@ -76,6 +76,12 @@ class Values:
         """Name all other namespaces that may refer to a value. An empty list ends the sharing."""
         return await self._change(name, {"sharedWith": namespaces}, revision, dry_run, terms)
 
+    async def roll_back(
+        self, name: str, to: int, *, revision: int | None = None, dry_run: bool = False, **terms: Unpack[Terms]
+    ) -> Change[ChangedValue]:
+        """Give a value the text of the earlier revision ``to``. This restores a secret without revealing it."""
+        return await self._change(name, {"restore": to}, revision, dry_run, terms)
+
     async def remove(self, name: str, *, revision: int | None = None, **terms: Unpack[Terms]) -> Change[ChangedValue]:
         """Remove a value that no configuration uses."""
         return await self._change(name, {"value": None}, revision, False, terms)
@@ -153,5 +159,6 @@ class BlockingValues(FoundPart[Values]):
     reveal = blocking(Values.reveal)
     set = blocking(Values.set)
     share = blocking(Values.share)
+    roll_back = blocking(Values.roll_back)
     remove = blocking(Values.remove)
     extract = blocking(Values.extract)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nacos_core.features.changes.api import applies, changes, keys, planned, receipts
+from nacos_core.features.changes.api import changes, keys, planned, receipts
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.writes import Step, has_no_own_writer
 
@@ -17,4 +17,4 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=has_no_own_writer)
 
 
-FEATURE: Final = Feature(endpoints=[changes, applies, planned], open=_open, steps=_steps)
+FEATURE: Final = Feature(endpoints=[changes, planned], open=_open, steps=_steps)

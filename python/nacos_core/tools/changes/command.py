@@ -131,7 +131,7 @@ def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, yes: bool
     """Take a change back as a whole, or abort its rollout."""
     # The server gets the id as it was typed, so that it can refuse a number that could mean two changes.
     if not dry_run and should_ask(out, yes):
-        confirm_undo(out, client, id, terms)
+        _confirm_undo(out, client, id, terms)
     change = client.changes.get(id).change
     undone = client.changes.undo(id, dry_run=dry_run, **terms)
     done, id = settle(out, client, undone), change.change_id
@@ -146,7 +146,7 @@ def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, yes: bool
         out.result(done, f"Took back {id} as {done.change_id}.")
 
 
-def confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -> None:
+def _confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -> None:
     """Check an undo, show its effect, and end the command unless the person agrees."""
     checked: Terms = {**terms, "steps": None}
     client.changes.undo(id, dry_run=True, **checked)
@@ -188,7 +188,7 @@ def resume(out: Printer, client: BlockingClient, id: str, wait: bool) -> int:
     return report.follow(id, partial(client.changes.wait, id)) if wait else DONE
 
 
-review.add_decisions(main, _of_one, lambda _, request: request.change_id)
+review.add_decisions(main, _of_one)
 
 
 def _print_items(out: Printer, change: ChangeRow) -> None:

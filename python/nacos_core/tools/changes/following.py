@@ -86,10 +86,10 @@ def report_submitted(out: Printer, change: Change[object], *details: object) -> 
 
 
 class Reporter:
-    """Prints each status whose line is new. ``name`` replaces the name of a rollout."""
+    """Prints each status whose line is new."""
 
-    def __init__(self, out: Printer, name: str = "") -> None:
-        self._out, self._name, self._shown = out, name, ""
+    def __init__(self, out: Printer) -> None:
+        self._out, self._shown = out, ""
         self._id, self._state = "", ""
 
     def follow(self, id: str, wait: Callable[..., object]) -> int:
@@ -111,7 +111,7 @@ class Reporter:
         id = status.change_id
         self._id, self._state = id, status.state
         if isinstance(status, RolloutStatus):
-            name = self._name or f"{id} ({and_more(status.data_id, status.configs_count)})"
+            name = f"{id} ({and_more(status.data_id, status.configs_count)})"
             self._print(status, describe_rollout(status, name))
         elif isinstance(status, ReviewRequest):
             failure = status.comment if status.state == "open" else ""  # why it was not applied at its time
@@ -142,10 +142,8 @@ def and_more(first: str, count: int) -> str:
     return f"{first} and {count - 1} more" if count > 1 else first
 
 
-def describe_applied(apply_id: object, change_id: str | None) -> str:
-    """Return the sentence about an apply that has taken effect. Older servers give it only a number."""
-    if change_id is None:
-        return f"Applied as apply {apply_id}. `nacos-core config undo {apply_id}` takes it back."
+def describe_applied(change_id: str | None) -> str:
+    """Return the sentence about an apply that has taken effect."""
     return f"Applied as {change_id}. `nacos-core changes undo {change_id}` takes it back."
 
 

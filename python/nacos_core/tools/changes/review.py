@@ -1,18 +1,15 @@
-"""``nacos-core review``: requests by their numbers. ``changes`` shows and decides them with this code."""
+"""Shows requests, and adds the commands that decide them to ``nacos-core changes``."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-import click
-
 import nacos_core
-from nacos_core.tools.changes.following import and_more, describe_request
+from nacos_core.tools.changes.following import describe_request
 from nacos_core.tools.shared import kinds
-from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
+from nacos_core.tools.shared.commands import Group, check_choice, flag, option
 from nacos_core.tools.shared.questions import choose_force
-from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import TIME_HELP, force_option
 
 if TYPE_CHECKING:
@@ -24,7 +21,6 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
     from nacos_core.tools.shared.remote import Handler
 
-_STATES: Final = ("pending", "all", "draft", "open", "scheduled", "applied", "rejected", "withdrawn")
 _REVISION_HELP: Final = "the revision that `changes show` printed; without it, a terminal shows the difference and asks"
 
 reveal_option: Final = flag(
@@ -32,56 +28,13 @@ reveal_option: Final = flag(
 )
 _comment_option: Final = option("-m", "--comment", "--message", default="", help="comment for the others")
 _message_option: Final = option("-m", "--message", default="", help="new message of the request")
-_by_number: Final = combine(
-    argument(
-        "id",
-        type=kinds.numeral("the number of a request"),
-        callback=lambda _, __, id: f"request-{id}" if str(id).isdecimal() else id,
-        help="number of the request, or id of its change",
-    ),
-    connected(),
-)
-main: Final = Group("review", "Older names: `nacos-core changes` shows and decides requests.")
 
 
-@main.command("list")
-@namespace_option("only", default="", help="namespace id (all)")
-@option("--state", type=click.Choice(_STATES), default="pending", help="(default: draft, open and scheduled)")
-@connected()
-def list_requests(out: Printer, client: BlockingClient, only: str, state: str) -> None:
-    """List requests, the newest first."""
-
-    def row(each: ReviewRequest) -> tuple[object, ...]:
-        names = and_more(each.first_data_id, each.changes_count)
-        id = each.change_id if out.is_for_person else each.id
-        return id, describe_request(each), each.author, ",".join(each.namespaces), names, each.message
-
-    out.items(
-        client._older.list_requests(state, only), ("ID", "STATE", "AUTHOR", "NAMESPACE", "CHANGES", "MESSAGE"), row
-    )
-
-
-@main.command("show")
-@reveal_option
-@_by_number
-def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
-    """Print a request with its difference."""
-    shown = client.changes.review(id, reveal=reveal)
-    out.result(shown)
-    _print(out, shown, _name_by_number(out, shown.request))
-
-
-def _name_by_number(out: Printer, request: ReviewRequest) -> str:
-    return request.change_id if out.is_for_person else f"request {request.id}"
-
-
-def add_decisions(
-    group: Group, of_one: Callable[[Handler], Handler], name_of: Callable[[Printer, ReviewRequest], str]
-) -> None:
+def add_decisions(group: Group, of_one: Callable[[Handler], Handler]) -> None:
     """Add the commands that decide a request. ``of_one`` gives them a client and an id."""
 
     def report(out: Printer, request: ReviewRequest) -> None:
-        out.result(request, f"{name_of(out, request)}: {describe_request(request)}")
+        out.result(request, f"{request.change_id}: {describe_request(request)}")
 
     @group.command("approve")
     @option("--revision", type=int, help=_REVISION_HELP)
@@ -91,16 +44,15 @@ def add_decisions(
     def approve(out: Printer, client: BlockingClient, id: str, revision: int | None, force: bool, comment: str) -> None:
         """Approve the request of another person, which applies or schedules it."""
         shown = client.changes.review(id)
-        name = name_of(out, shown.request)
         if revision is None:
-            revision = _confirm(out, shown, name)
+            revision = _confirm(out, shown)
         else:  # a release may have begun since the user has read the request
             for text in _describe_releases(shown):
                 out.note(text)
         request = client.changes.approve(id, revision=revision, message=comment, force=choose_force(out, force))
         if request.state == "applied" and any(each.startswith("rollout.start") for each in shown.notes):
             following = f"`nacos-core changes wait {request.change_id}` follows it"
-            out.result(request, f"{name}: approved, and its steps have begun. {following}")
+            out.result(request, f"{request.change_id}: approved, and its steps have begun. {following}")
         else:
             report(out, request)
 
@@ -132,7 +84,7 @@ def add_decisions(
         """Compare a request with the present configurations and values, and print the new difference."""
         request = client.changes.renew(id, message=message)
         out.result(request)
-        _print(out, client.changes.review(id), name_of(out, request))
+        _print(out, client.changes.review(id))
 
     @group.command("schedule")
     @option("--at", metavar="TIME", type=kinds.moment, help=TIME_HELP)
@@ -144,15 +96,12 @@ def add_decisions(
         report(out, client.changes.schedule(id, at=at))
 
 
-add_decisions(main, _by_number, _name_by_number)
-
-
-def _confirm(out: Printer, shown: ShownRequest, name: str) -> int:
+def _confirm(out: Printer, shown: ShownRequest) -> int:
     """Show a request in the terminal and ask. Return the revision that was shown."""
     if out.is_json or not out.can_ask():
         id = shown.request.change_id
         raise nacos_core.SettingsError(f"give --revision: `nacos-core changes show {id}` prints it with the difference")
-    _print(out, shown, name)
+    _print(out, shown)
     with suppress(EOFError):
         if input("Approve this difference? [y/N] ").strip().lower() in ("y", "yes"):
             return shown.request.revision
@@ -173,9 +122,9 @@ def _describe_releases(shown: ShownRequest) -> Iterator[str]:
             yield f"the gray release {name} of {each.namespace_id}/{each.group_name}/{each.data_id} {effect}"
 
 
-def _print(out: Printer, shown: ShownRequest, name: str) -> None:
+def _print(out: Printer, shown: ShownRequest) -> None:
     it = shown.request
-    out.text(f"{name}, revision {it.revision}: {describe_request(it)}")
+    out.text(f"{it.change_id}, revision {it.revision}: {describe_request(it)}")
     lines = [("author", it.author), ("message", it.message), ("reviewer", it.reviewer), ("comment", it.comment)]
     print_difference(out, shown, lines, 9)
 

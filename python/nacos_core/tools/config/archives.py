@@ -13,7 +13,7 @@ from nacos_core.tools.changes.following import describe_outcome, hint_at_undo, s
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
-from nacos_core.tools.shared.remote import connected, in_group, namespace_option, unused_cache_option
+from nacos_core.tools.shared.remote import connected, in_group, namespace_option
 from nacos_core.tools.shared.target import quote
 from nacos_core.tools.shared.writing import consent_option, reviewed
 
@@ -39,7 +39,6 @@ _POLICIES: Final = click.Choice(["abort", "skip", "overwrite"])
 @flag("--prune", help="delete the folder's configurations that the server lacks")
 @flag("--finished", help="fill in the templates of an archive, as for Nacos; it then has secrets, and is audited")
 @flag("--reveal", help="write passwords into the folder; the audit log records this")
-@unused_cache_option
 @connected(passes=["namespace"])
 def export(
     out: Printer,

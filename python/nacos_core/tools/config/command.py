@@ -39,7 +39,6 @@ _EVENT_HELP: Final = (
 main: Final = Group(
     "config",
     "Read and change the configurations of a running nacos-core or Nacos server.",
-    epilog="`applies` and `undo` are older names of parts of `nacos-core changes`.",
 )
 
 
@@ -249,7 +248,6 @@ main.add_from("nacos_core.tools.config.delivery", delivery="show")
 main.add_from("nacos_core.tools.config.gray", gray="main")
 main.add_from("nacos_core.tools.config.archives", **{"export": "export", "import": "load"})
 main.add_from("nacos_core.tools.config.folders", plan="plan", apply="apply")
-main.add_from("nacos_core.tools.config.applies", applies="list_applies", undo="undo")
 
 
 def _find_changes(client: BlockingClient, data_id: str, group: str, count: int) -> dict[str, str]:

@@ -101,7 +101,7 @@ def apply(
     if change.state == "unchanged":
         return  # the plan has said so
     if change.state == "done":
-        out.text(describe_applied(applied.id, applied.change_id or None) if applied else "Applied one by one.")
+        out.text(describe_applied(applied.change_id) if applied else "Applied one by one.")
     elif change.request_id is not None or out.is_stream or not out.is_json:
         settle(out, client, change)
 

@@ -12,7 +12,7 @@ from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, UNKNOWN
 from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
-from nacos_core.tools.shared.remote import connected, namespace_option, unused_cache_option
+from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.target import quote
 
 if TYPE_CHECKING:
@@ -37,7 +37,6 @@ _CACHES_HELP: Final = "then also wait this long for the caches of callers (35s i
 )
 @flag("--undo", help="bring a drained instance online again")
 @yes_option
-@unused_cache_option
 @connected(TIMEOUT_SECONDS_DEFAULT, timeout_help="time for acknowledgements", passes=["namespace", "timeout"])
 def drain(
     out: Printer,

@@ -114,7 +114,6 @@ class Command(_Program):
     Args:
         is_endless: it normally ends by a signal, which is then a success.
         has_secrets: a misplaced argument may be a secret, which no error may repeat.
-        abbreviates: the unique beginning of an option stands for it.
         takes_program: all words from its first argument on belong to another program.
     """
 
@@ -123,12 +122,11 @@ class Command(_Program):
         *,
         is_endless: bool = False,
         has_secrets: bool = False,
-        abbreviates: bool = True,
         takes_program: bool = False,
         **more: Any,
     ) -> None:
         super().__init__(**more)
-        self.is_endless, self.has_secrets, self._abbreviates = is_endless, has_secrets, abbreviates
+        self.is_endless, self.has_secrets = is_endless, has_secrets
         self._takes_program = takes_program
         self.epilog = " ".join(filter(None, (self.epilog, getattr(self.callback, "epilog", ""))))
         self.short_help = " ".join((self.help or "").partition("\n\n")[0].split())
@@ -136,7 +134,7 @@ class Command(_Program):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments."""
         if not ctx.resilient_parsing:
-            words = Words(ctx, self.get_params(ctx), has_secrets=self.has_secrets, abbreviates=self._abbreviates)
+            words = Words(ctx, self.get_params(ctx), has_secrets=self.has_secrets)
             args = words.sort(args, takes_program=self._takes_program)
         return super().parse_args(ctx, args)
 

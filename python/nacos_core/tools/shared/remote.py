@@ -42,7 +42,7 @@ HASHING_SECONDS: Final = 10.0
 """The timeout of commands for which the server hashes a password, or asks other members."""
 _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe", "callers", "changes", "doctor")
 """All other commands name their target in a terminal."""
-_HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "applies", "wait", "report", "backup")
+_HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "wait", "report", "backup")
 """All other commands may write, so they refuse a target that is in doubt."""
 _LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
@@ -348,7 +348,6 @@ NAMESPACES: Final = live_names(lambda client, _: (each.namespace for each in cli
 namespace_option: Final = partial(
     option, "--namespace", metavar="ID", shell_complete=NAMESPACES, help="namespace id (public)"
 )
-unused_cache_option: Final = option("--cache", hidden=True)
 
 
 def in_group(group: str = DEFAULT_GROUP, **more: Any) -> Callable[[Handler], Handler]:

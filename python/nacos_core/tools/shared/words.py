@@ -1,4 +1,4 @@
-"""Separates the options of a command line from its arguments, by the released rules, which differ from click's.
+"""Separates the options of a command line from its arguments, by stricter rules than click's.
 
 ``-1`` and ``- a`` are arguments. An option is never a value: ``-m $UNSET --dry-run`` must not write.
 """
@@ -14,8 +14,6 @@ from nacos_core.common.suggestions import guess_of
 from nacos_core.tools.shared.guesses import MEANT_OPTIONS, hint_at_surplus
 
 _NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
-_LATER_OPTIONS: Final = ("--context", "--stop-signal")
-"""Scripts are older than these options, and may have ``--con`` for ``--content``."""
 
 
 class Words:
@@ -23,14 +21,11 @@ class Words:
 
     Args:
         has_secrets: a misplaced argument may be a secret, which no error may repeat.
-        abbreviates: the unique beginning of an option stands for it.
     """
 
-    def __init__(
-        self, context: click.Context, parameters: Sequence[click.Parameter], *, has_secrets: bool, abbreviates: bool
-    ) -> None:
+    def __init__(self, context: click.Context, parameters: Sequence[click.Parameter], *, has_secrets: bool) -> None:
         self._context = context
-        self._has_secrets, self._abbreviates = has_secrets, abbreviates
+        self._has_secrets = has_secrets
         self._arguments = [each for each in parameters if isinstance(each, click.Argument)]
         self._options: dict[str, click.Option] = {}
         """By each of their names."""
@@ -39,7 +34,7 @@ class Words:
                 self._options |= dict.fromkeys((*each.opts, *each.secondary_opts), each)
 
     def sort(self, words: Sequence[str], *, takes_program: bool) -> list[str]:
-        """Return the options with their full names, then ``--``, then the arguments. Fail for a wrong usage.
+        """Return the options, then ``--``, then the arguments. Fail for a wrong usage.
 
         Args:
             takes_program: all words from the first argument on belong to another program.
@@ -70,12 +65,13 @@ class Words:
         return any(each.startswith(name) for each in self._options if each != "-n")
 
     def _take_option(self, word: str, rest: deque[str]) -> list[str]:
-        """Return the full name of an option, and its value if it takes one. That may be the first word of ``rest``."""
+        """Return the name of an option, and its value if it takes one. That may be the first word of ``rest``."""
         typed = word.partition("=")[0]
         if word.startswith("-n") and f"-{typed}" in self._options:  # `-name` would mean the namespace `ame`
             self._context.fail(f"unknown option {typed}; did you mean -{typed}?")
         name, value = _split(word)
-        name = self._complete(name)
+        if name not in self._options:
+            self._context.fail(self._explain_unknown(name))
         if not self._options[name].is_flag:
             return [name, self._take_value(name, rest) if value is None else value]
         if value is not None:
@@ -92,21 +88,11 @@ class Words:
             self._context.fail(f"{name} needs a value")
         return alone
 
-    def _complete(self, name: str) -> str:
-        """Return the option that a name or its beginning stands for."""
-        if name in self._options:
-            return name
-        found = [each for each in self._options if each.startswith(name)] if self._abbreviates else []
-        found = [each for each in found if each not in _LATER_OPTIONS] or found
-        if len(found) != 1:
-            self._context.fail(self._explain_unknown(name, found))
-        return found[0]
-
-    def _explain_unknown(self, name: str, candidates: list[str]) -> str:
+    def _explain_unknown(self, name: str) -> str:
         if self._has_secrets and not name.startswith("--"):
             return "too many arguments: put -- before one that begins with -"
-        if candidates:
-            return f"{name} could be {' or '.join(candidates)}"
+        if longer := [each for each in self._options if each.startswith(name)]:
+            return f"unknown option {name}; did you mean {' or '.join(longer)}?"
         meant = MEANT_OPTIONS.get(name, "")
         return f"unknown option {name}{guess_of(meant if meant in self._options else name, list(self._options))}"
 

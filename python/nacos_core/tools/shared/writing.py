@@ -70,7 +70,7 @@ def reviewed(handler: Handler) -> Handler:
     )(run)
 
 
-def in_steps(*, is_listed: bool = True, default: str | None = None) -> Callable[[Handler], Handler]:
+def in_steps(*, is_listed: bool = True) -> Callable[[Handler], Handler]:
     """Do as ``reviewed``, with the options for a message, for steps and for waiting.
 
     Args:
@@ -82,7 +82,7 @@ def in_steps(*, is_listed: bool = True, default: str | None = None) -> Callable[
         return handler
 
     add = partial(option, section="in steps (docs/reference/rollouts.md)", type=kinds.filled, hidden=not is_listed)
-    steps = f"rising shares of the clients, as in 5,25,100 (default: {default or 'all clients at once'})"
+    steps = "rising shares of the clients, as in 5,25,100 (default: all clients at once)"
     pause = f"how long each step is watched, as in 90, 10m or 1h ({PAUSE_SECONDS_DEFAULT} seconds)"
     tolerance = f"share of a step's addresses that may fail without consequence ({TOLERANCE_PERCENT_DEFAULT})"
     return combine(
@@ -90,7 +90,7 @@ def in_steps(*, is_listed: bool = True, default: str | None = None) -> Callable[
         message_option,
         wait_option,
         reviewed,
-        add("--steps", metavar="PERCENTS", default=default, help=steps),
+        add("--steps", metavar="PERCENTS", help=steps),
         add("--pause", metavar="TIME", type=kinds.duration, help=pause),
         add("--tolerance", metavar="PERCENT", type=int, help=tolerance),
         add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH"),

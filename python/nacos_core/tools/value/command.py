@@ -124,7 +124,7 @@ def history(out: Printer, client: BlockingClient, name: str) -> None:
     out.items(client.values.get(name).versions, ("REVISION", "VALUE", "WHEN", "WHO", "WHY"), row)
 
 
-@main.command("rollback", hidden=True)
+@main.command("rollback")
 @_name_argument
 @argument("restore", metavar="REVISION", type=int, help="as `value history` lists it")
 @yes_option
@@ -145,13 +145,19 @@ def roll_back(
     """Give a value the text of an earlier version, also a secret."""
     if not dry_run and should_ask(out, yes):
         _confirm_rollback(out, client, name, restore, revision, terms)
-    _report(out, client, name, client._older.restore_value(name, restore, revision, dry_run, terms), fills_in=True)
+    _report(
+        out,
+        client,
+        name,
+        client.values.roll_back(name, restore, revision=revision, dry_run=dry_run, **terms),
+        fills_in=True,
+    )
 
 
 def _confirm_rollback(
     out: Printer, client: BlockingClient, name: str, restore: int, revision: int | None, terms: Terms
 ) -> None:
-    checked = client._older.restore_value(name, restore, revision, True, {"force": terms.get("force", False)})
+    checked = client.values.roll_back(name, restore, revision=revision, dry_run=True, force=terms.get("force", False))
     if checked.state == "unchanged":
         return
     effect = settle(out, client, checked)
@@ -204,7 +210,7 @@ def _report(
     if fills_in:
         _print_users(out, f"{name} {'fills' if is_done else 'would fill'} in", done.users, done.users_count)
     checked = "The checks have passed. Nothing was changed."
-    out.result(done, describe_applied(done.apply_id, done.change_id) if is_done else checked)
+    out.result(done, describe_applied(done.change_id) if is_done else checked)
 
 
 def _print_users(out: Printer, head: str, users: list[ValueUser], count: int, count_max: int = _SHOWN_COUNT) -> None:

@@ -67,7 +67,7 @@ def extract(
     change = client.values.extract(rename=dict(rename), dry_run=dry_run, confirm=confirm, **patterns, **terms)
     plan = change.details or plans[0]
     if change.state == "done":
-        out.result(out.merge(plan, request=None, changeId=change.id), describe_applied(plan.apply_id, change.id))
+        out.result(out.merge(plan, request=None, changeId=change.id), describe_applied(change.id))
         out.text("The history and earlier exports still have these secrets: change them with `nacos-core value set`.")
     elif change.request_id is not None:
         report_submitted(out, change, plan)

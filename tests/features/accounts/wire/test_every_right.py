@@ -43,7 +43,6 @@ FOR_ALL_USERS = {
     *(("GET", f"/nacos/v3/{api}/ns/unchecked") for api in ("admin", "console")),
     ("GET", "/nacos/v3/console/ns/departures"),
     ("GET", "/nacos/v3/console/session"),
-    *(("GET", f"/nacos/v3/{api}/cs/apply/list") for api in ("admin", "console")),
     *(
         ("GET", f"/nacos/v3/{api}/{kind}/list")
         for api in ("admin", "console")
@@ -65,7 +64,7 @@ BY_IDS = {
         for operation in ("clone", "import")
     ),
     ("POST", "/nacos/v3/console/cs/config/import/preview"),
-    *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
+    *(("POST", f"/nacos/v3/{api}/cs/apply") for api in ("admin", "console")),
     *(
         ("POST", f"/nacos/v3/{api}/change/{end}")
         for api in ("admin", "console")

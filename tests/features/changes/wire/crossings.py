@@ -58,7 +58,6 @@ class Case:
         self.client.values.set(self.value, "db1")
         self.set(pool=4)
         self.second = self.last = self.set_key("pool", 5)
-        self.keyed = self.client._older.list_applies(None, None)[0].id
 
     def text(self, pool=5, level="info"):
         return f"pool: {pool}\nlevel: {level}\nhost: ${{{{ {self.value} }}}}\n"
@@ -83,10 +82,9 @@ class Case:
     def start_gray(self, name="percent", **terms):
         return self.client.gray.start(self.name, self.text(30), group=GROUP, percent=5, name=name, values=True, **terms)
 
-    def start_single(self, **terms):
-        content, terms = self.text(30, "single"), terms | {"steps": STEPS}
-        older = self.client._older
-        return older.start_rollout(self.name, GROUP, content, terms, type=None, encrypted_data_key="", values=True)
+    def start_single(self):
+        form = {"content": self.text(30, "single"), "values": "true", "steps": 100, "pauseSeconds": 1}
+        return self.send("POST", f"{_CS}/rollout", **self.key, **form)
 
     def outdate(self):
         scheduled = self.set(30, at=self.site.due)
@@ -121,10 +119,6 @@ class Case:
     def approve(self):
         request = self.site.ann.config.set(self.name, self.text(level="ann"), group=GROUP, values=True, review="why")
         return self.send("POST", "/nacos/v3/admin/review/request/approve", id=request.request_id, revision=1)
-
-    def undo_apply(self):
-        older = self.client._older
-        return older.undo_apply(older.get_apply(str(self.keyed)), {})
 
     def find_id(self, client):
         return self.send("GET", f"{_CS}/config", **self.key | {"namespaceId": client.namespace})
@@ -209,7 +203,6 @@ WRITES = {
     "promote": Write(lambda case, **terms: case.promote("dev", **terms), dry_manners="now steps"),
     "promote the same": Write(lambda case, **terms: case.promote("info", **terms), "now", "now"),
     "undo": Write(lambda case, **terms: case.client.changes.undo(case.last, **terms), dry_manners="now"),
-    "undo an apply": Write(Case.undo_apply, "now"),
     "apply": Write(Case.apply, dry_manners="now later steps"),
     "start a release": Write(lambda case, **terms: case.start_gray("other", **terms), "now later review"),
     "promote the release": Write(

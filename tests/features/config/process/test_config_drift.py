@@ -74,7 +74,7 @@ def test_every_kind_of_change_is_named_and_stops(server: nacos_core.testing.Serv
 
 def test_apply_without_the_option_needs_a_confirmation(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/a.txt": "11"})
-    assert (folder.run("apply"), folder.run("undo", "2", "-m", "too large")) == (0, 0)
+    assert (folder.run("apply"), folder.undo("-m", "too large")) == (0, 0)
     assert (folder.run("apply"), "too large" in folder.errors, server.config.get("a.txt").text) == (1, True, "10")
     assert (folder.run("apply", "--force"), server.config.get("a.txt").text) == (0, "11")
 

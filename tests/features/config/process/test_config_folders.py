@@ -16,12 +16,14 @@ from nacos_core.client.http.api import AdminApi
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
 from nacos_core.tools import namespace
+from nacos_core.tools.changes import command as changes
 from nacos_core.tools.changes import review
 from nacos_core.tools.config import command as config
 from nacos_core.tools.config import folders as config_apply
 from nacos_core.tools.shared import exit_codes
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.changes import CHANGE
 from support.examples import copy, path_with_command
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
@@ -54,6 +56,14 @@ class Folder:
     def run(self, command: str, *arguments: str) -> int:
         place = {"plan": [str(self.path)], "apply": [str(self.path)], "export": ["--folder", str(self.path)]}
         code = config.main([command, *place.get(command, []), *arguments, "--server", self.url, "--timeout", "60"])
+        self.output, self.errors = self._capsys.readouterr()
+        return code
+
+    def undo(self, *arguments: str) -> int:
+        """Take the latest change back."""
+        with nacos_core.connect(self.url) as client:
+            id = next(iter(client.changes.list())).change_id
+        code = changes.main(["undo", id, *arguments, "--server", self.url, "--timeout", "60"])
         self.output, self.errors = self._capsys.readouterr()
         return code
 
@@ -119,14 +129,8 @@ def test_folder_is_planned_applied_and_taken_back(server: nacos_core.testing.Ser
     assert (folder.run("plan", "--prune", "--exit-code"), folder.errors) == (0, "")
     assert (folder.run("history", "a.yaml"), "release 7" in folder.output) == (0, True)
 
-    assert (folder.run("applies", "--group", "none"), len(folder.output.splitlines())) == (0, 1)
-    assert (folder.run("undo", "1", "--namespace", "dev"), read_all(server.url)) == (1, after)
-    assert (folder.run("undo", "1"), read_all(server.url)) == (0, before)
-    assert (folder.run("undo", "1"), "has done that already" in folder.errors) == (1, True)
-    assert (folder.run("applies"), "(taken back by 2)" in folder.output) == (0, True)
-    assert (folder.run("applies", "1"), len(folder.output.splitlines())) == (0, 4)
-    assert (folder.run("undo", "2"), read_all(server.url)) == (0, after)
-    assert (folder.run("undo", "9"), "there is no apply 9" in folder.errors) == (1, True)
+    assert (folder.undo(), read_all(server.url)) == (0, before)
+    assert (folder.undo(), read_all(server.url)) == (0, after)
 
 
 def test_prune_stays_within_the_namespaces_of_the_folder(server: nacos_core.testing.Server, folder: Folder) -> None:
@@ -423,7 +427,7 @@ def test_apply_on_a_follower_is_taken_back_after_a_change_of_leader(folder: Fold
         folder.write({"configs/a.txt": "a", "configs/b.txt": "b"})
         assert folder.run("apply") == 0
         cluster.lose_leader()
-        assert (folder.run("undo", "1"), read_all(folder.url)) == (0, {})
+        assert (folder.undo(), read_all(folder.url)) == (0, {})
 
 
 @pytest.mark.parametrize(
@@ -486,13 +490,13 @@ def test_pipeline_plans_and_applies_with_its_rights(
     own.write({"namespaces/dev/configs/n.txt": "n"})
     form = {"namespaceId": "dev", "namespaceName": "dev"}
     assert send(folder.url, "POST", "/nacos/v3/admin/core/namespace", form, token=accounts.token).status == 200
-    assert send(folder.url, "GET", f"{APPLY}/list", {}, token=stranger).json["data"] == []
+    assert send(folder.url, "GET", f"{CHANGE}/list", {}, token=stranger).json["data"]["changes"] == []
     assert (own.run("apply", "--prune", *login), own.run("export", *login)) == (0, 0), own.errors
     assert (os.listdir(own.path / "namespaces"), "1 configurations of dev" in own.output) == (["dev"], True)
-    assert send(folder.url, "GET", APPLY, {"id": "1"}, token=stranger).status == 403
+    assert send(folder.url, "GET", CHANGE, {"id": "apply-1"}, token=stranger).status == 403
     assert send(folder.url, "POST", APPLY, {}, {"newNamespaces": ["dev"]}, stranger).status == 403
     statuses = [
-        send(folder.url, "POST", f"{APPLY}/undo", {"id": "1"}, token=each).status
+        send(folder.url, "POST", f"{CHANGE}/undo", {"id": "apply-1"}, token=each).status
         for each in (stranger, *tokens.values())
     ]
     assert statuses == [403, 403, 200]

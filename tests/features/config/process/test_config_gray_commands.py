@@ -11,6 +11,7 @@ from nacos_core.client.administration import gray, one_config
 from nacos_core.formats.validation.schema import TYPES
 from nacos_core.tools.config import command as config
 from support import stopped
+from support.commands import Commands as AnyCommands
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
@@ -114,11 +115,11 @@ def test_import_that_overwrites_names_the_running_releases(commands: Commands, t
 def test_undo_names_the_releases_of_its_configurations(commands: Commands, tmp_path: Path) -> None:
     (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
     (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("v: 3")
-    id = json.loads(commands.run("apply", str(tmp_path), "--json")[1])["id"]
+    id = json.loads(commands.run("apply", str(tmp_path), "--json")[1])["changeId"]
     commands.succeed("set", "other.yaml", "v: 1")
     for data_id in ("a.yaml", "other.yaml"):
         commands.succeed("gray", "start", data_id, "v: 2", "--percent", "20")
-    code, _, errors = commands.run("undo", str(id))
+    code, _, errors = AnyCommands(commands.server.url).run("changes", "undo", id)
     assert (code, "the gray release percent of public/DEFAULT_GROUP/a.yaml runs" in errors) == (0, True)
     assert "other.yaml" not in errors
 

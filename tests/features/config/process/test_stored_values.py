@@ -4,8 +4,9 @@ import pytest
 
 from features.backup.process.test_backup import back_up, run_ok
 from support import stopped
+from support.changes import CHANGE
 from support.reviews import User
-from support.values import APPLY, done, publish_template, served, set_value
+from support.values import done, publish_template, served, set_value
 
 pytestmark = pytest.mark.confirms("unknown-namespace")
 
@@ -30,7 +31,7 @@ def test_restored_node_serves_and_changes_its_templates(tmp_path, start_thread):
     run_ok("restore", tmp_path / "x.backup", "--data", tmp_path / "new" / "data")
     user = User(start_thread(name="new").port, "")
     assert contents(user) == ("formal: second", "gray: second")
-    done(user.ask("POST", f"{APPLY}/undo", id=rotation))
+    done(user.ask("POST", f"{CHANGE}/undo", id=f"apply-{rotation}"))
     assert contents(user) == ("formal: first", "gray: first")
 
 

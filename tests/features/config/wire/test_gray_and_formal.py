@@ -18,6 +18,7 @@ from nacos_core.replication.commands import encode
 from nacos_core.replication.proposals import Proposer
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
+from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, Team, id_of
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
@@ -134,7 +135,7 @@ def test_undo_of_a_creation_keeps_a_later_release(server: Server) -> None:
     config = Config(server)
     id = apply(config, "publish", content="formal")
     config.publish("experiment", betaIps=INSIDE)
-    assert config.ask("POST", f"{APPLY}/undo", id=id).status == 409
+    assert config.ask("POST", f"{CHANGE}/undo", id=f"apply-{id}").status == 409
     assert config.read(INSIDE).status == 200
 
 

@@ -192,12 +192,12 @@ async def test_restarted_node_is_complete_when_ready(cluster: nacos_core.Embedde
     async def watch() -> None:
         async with node.naming.subscribe("service-0") as states:
             async for state in states:
-                if node.is_ready:
+                if node.is_serving:
                     seen.append(len(state.hosts))
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watch)
-        await until(lambda: node.is_ready)
+        await until(lambda: node.is_serving)
         for service in range(50):
             assert len(listed(node, f"service-{service}")) == 10
         await node.naming.register("service-0", "10.9.9.9", 80)  # its push follows all others
@@ -240,7 +240,7 @@ async def test_loading_node_is_not_ready_and_does_not_push(
         await until(lambda: is_linked(cluster[1], node))
         await cluster[1].naming.register("orders", "10.0.0.2", 80)
         await until(lambda: len(listed(node)) > 0 and not node.raft.catching_up_reason())
-        assert not node.is_ready
+        assert not node.is_serving
         readiness = await call(node, "GET", READINESS)
         assert (readiness.status, "loading from another member" in readiness.text) == (500, True)
         assert (await call(node, "GET", "/nacos/v1/ns/instance/list", serviceName="orders")).status == 503
@@ -255,7 +255,7 @@ async def test_loading_node_is_not_ready_and_does_not_push(
         go_on.set()
         await until(lambda: bool(states))
         assert states == [2]
-        assert node.is_ready
+        assert node.is_serving
         nursery.cancel_scope.cancel()
 
 
@@ -283,7 +283,7 @@ async def test_discovery_works_without_leader_and_majority(cluster: nacos_core.E
     assert not left.raft.leader_id
     found = await call(left, "GET", f"{path}/list", serviceName="orders")
     assert len(found.json["hosts"]) == 1 + len(ports)
-    assert left.is_ready
+    assert left.is_serving
 
 
 @pytest.mark.thorough

@@ -1,4 +1,4 @@
-"""``namespace protect``, ``review``, and the options for reviews of the commands that write."""
+"""``namespace protect``, decisions on requests, and the options for reviews of the commands that write."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Shell:
         tool, *arguments = *words.split(), *more
         password = ADMINISTRATOR_PASSWORD if user == "nacos" else f"password of {user}"
         arguments += ["--server", self._node.address, "--timeout", "60", "--username", user, "--password", password]
-        if tool in ("config", "rollout") and arguments[0] != "undo":
+        if tool == "config":
             arguments += ["--namespace", self.namespace]
         return import_module(TOOLS[tool]).main(arguments), *self._capsys.readouterr()
 
@@ -56,14 +56,14 @@ class Shell:
     def json(self, user: str, words: str, *more: str) -> Any:
         return json.loads(self.do(user, words, *more, "--json"))
 
-    def request(self, words: str, *more: str) -> int:
+    def request(self, words: str, *more: str) -> str:
         """Check that a command is refused, and open a request with it."""
         code, _, errors = self.run("ann", words, *more)
         assert (code, "--review MESSAGE" in errors) == (1, True), errors
-        return int(self.json("ann", words, *more, "--review", "变更 & why")["request"]["id"])
+        return str(self.json("ann", words, *more, "--review", "变更 & why")["request"]["changeId"])
 
-    def approve(self, id: int) -> str:
-        self.do("bob", f"review approve {id} --revision 1")
+    def approve(self, id: str) -> str:
+        self.do("bob", f"changes approve {id} --revision 1")
         return self.do("bob", "config get a.yaml")
 
 
@@ -74,32 +74,36 @@ def shell(node: NodeThread, capsys: pytest.CaptureFixture[str], request: pytest.
 
 def test_change_is_requested_shown_and_approved(shell: Shell) -> None:
     id = shell.request("config set a.yaml", "threads: 2")
-    assert "变更 & why" in shell.do("bob", f"review list --namespace {shell.namespace}")
-    shown = shell.do("bob", f"review show {id}")
-    assert shown.startswith(f"request {id}, revision 1: open\nauthor:   ann\n")
+    assert "变更 & why" in shell.do("bob", f"changes list --namespace {shell.namespace}")
+    shown = shell.do("bob", f"changes show {id}")
+    assert (shown.startswith(f"{id}: "), "\nwho: ann\n" in shown, "\nrevision: 1\n" in shown) == (True, True, True)
     assert "\n+threads: 2\n" in shown
-    assert shell.run("bob", f"review approve {id}")[0] == 2, "without a terminal it needs the revision"
-    assert shell.run("ann", f"review approve {id} --revision 1")[0] == 1
+    assert shell.run("bob", f"changes approve {id}")[0] == 2, "without a terminal it needs the revision"
+    assert shell.run("ann", f"changes approve {id} --revision 1")[0] == 1
     assert shell.approve(id) == "threads: 2"
     assert shell.run("ann", "config set a.yaml", "threads: 3", "--review", "x", "--cas", "0123" * 8)[0] == 1
     id = shell.request("config set a.yaml", "threads: 3", "--tags", "t", "--description", "d", "--application", "p")
-    assert [each["after"] for each in shell.json("bob", f"review show {id}")["changes"][0]["fields"]] == ["p", "t", "d"]
+    assert [each["after"] for each in shell.json("bob", f"changes show {id}")["review"]["changes"][0]["fields"]] == [
+        "p",
+        "t",
+        "d",
+    ]
     assert "protected" in shell.do("bob", "namespace list")
     assert "content is not yaml" in shell.run("ann", "config set a.yaml", "a: [", "--review", "broken", "--force")[2]
     assert "content is not yaml" in shell.run("nacos", "config set a.yaml", "a: [", "--override", "broken")[2]
 
 
 def test_draft_is_scheduled_renewed_and_rejected(shell: Shell) -> None:
-    id = shell.json("ann", "config set b.txt", "\x1b[2Kx", "--review", "later", "--draft")["request"]["id"]
-    assert f"request {id} is a draft" in shell.do("ann", f"config remove a.yaml --request {id} --draft")
+    id = shell.json("ann", "config set b.txt", "\x1b[2Kx", "--review", "later", "--draft")["request"]["changeId"]
+    assert " is a draft" in shell.do("ann", f"config remove a.yaml --request {id} --draft")
     at = (datetime.now(UTC) + timedelta(days=1)).strftime("%Y-%m-%dT%H:%M:%SZ")
-    assert shell.do("ann", f"review schedule {id} --at {at}") == f"request {id}: draft for {at}\n"
+    assert shell.do("ann", f"changes schedule {id} --at {at}") == f"{id}: draft for {at}\n"
     shell.do("nacos", "config set a.yaml", "threads: 3", "--override", "outage")
-    assert shell.do("ann", f"review submit {id}") == f"request {id}: open for {at}, must be renewed or repeated\n"
-    renewed = shell.do("ann", f"review renew {id}")
+    assert shell.do("ann", f"changes submit {id}") == f"{id}: open for {at}, must be renewed or repeated\n"
+    renewed = shell.do("ann", f"changes renew {id}")
     assert ("-threads: 3" in renewed, "\x1b" in renewed) == (True, False)
-    assert shell.do("bob", f"review approve {id} --revision 5") == f"request {id}: scheduled for {at}\n"
-    assert shell.do("bob", f"review reject {id} -m no") == f"request {id}: rejected\n"
+    assert shell.do("bob", f"changes approve {id} --revision 5") == f"{id}: scheduled for {at}\n"
+    assert shell.do("bob", f"changes reject {id} -m no") == f"{id}: rejected\n"
     assert shell.run("ann", "config remove a.yaml --draft")[0] == 2
 
 
@@ -108,21 +112,17 @@ def test_apply_and_its_undo_are_reviewed(shell: Shell, tmp_path: Path) -> None:
     shell.do("ann", "config export --folder", str(tmp_path / "export"))
     (file,) = tmp_path.rglob("a.yaml")
     file.write_text("threads: 2")
-    assert shell.approve(shell.request("config apply", str(tmp_path / "export"))) == "threads: 2"
-    assert shell.approve(shell.request("config undo 1")) == "threads: 1"
+    id = shell.request("config apply", str(tmp_path / "export"))
+    assert shell.approve(id) == "threads: 2"
+    assert shell.approve(shell.request(f"changes undo {id}")) == "threads: 1"
 
 
 def test_start_of_a_rollout_is_reviewed(shell: Shell) -> None:
-    id = shell.request("rollout start a.yaml", "threads: 2")
-    assert "steps " in shell.do("bob", f"review show {id}")
+    id = shell.request("config set a.yaml --steps 5,25", "threads: 2")
+    assert "steps " in shell.do("bob", f"changes show {id}")
     assert shell.json("bob", "config gray list a.yaml") == []
     shell.approve(id)
     assert len(shell.json("bob", "config gray list a.yaml")) == 1
-
-
-def test_wait_for_a_rollout_under_review_is_no_success(shell: Shell) -> None:
-    code, output, _ = shell.run("ann", "rollout start a.yaml", "threads: 2", "--review", "why", "--wait")
-    assert (code, "waits for a second person" in output) == (6, True)
 
 
 def test_server_without_reviews_gets_no_write(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -145,7 +145,7 @@ def test_skill_is_reviewed_once_the_registry_is_protected(shell: Shell, tmp_path
     assert "protected with the AI registry" in shell.do("bob", "namespace list")
     file.write_text("---\nname: pdf\ndescription: reads\n---\nRead all of it.\n")
     id = shell.request(*publish)
-    shown = shell.do("bob", f"review show {id}")
+    shown = shell.do("bob", f"changes show {id}")
     assert f"\nskill {namespace}/pdf\nlabel latest: 0.0.1 -> 0.0.2\n" in shown
     assert "-Read it.\n+Read all of it.\n" in shown
     shell.approve(id)
@@ -160,6 +160,6 @@ def test_hidden_fix_is_named_to_author_and_reviewer(shell: Shell) -> None:
     warning = f"the gray release percent of {shell.namespace}/DEFAULT_GROUP/a.yaml runs, and its clients do not get"
     answer = shell.do("ann", "config set a.yaml", "threads: 3", "--review", "fix")
     assert "the gray release percent is running, and its clients do not get" in answer
-    assert warning in shell.do("bob", f"review show {id}")
-    code, _, errors = shell.run("bob", f"review approve {id} --revision 1")
+    assert warning in shell.do("bob", f"changes show {id}")
+    code, _, errors = shell.run("bob", f"changes approve {id} --revision 1")
     assert (code, warning in errors) == (0, True)

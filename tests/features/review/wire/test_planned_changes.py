@@ -187,9 +187,8 @@ def test_commits_that_only_add_or_remove_pass_with_steps(server, ann):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("start", [("config", "set"), ("rollout", "start")], ids=" ".join)
-def test_broken_content_starts_no_rollout_unless_forced(ann, start):
-    command = (*start, "a.yaml", "db:\n  pool: 2\n host: one\n", *STEPS)
+def test_broken_content_starts_no_rollout_unless_forced(ann):
+    command = ("config", "set", "a.yaml", "db:\n  pool: 2\n host: one\n", *STEPS)
     for options in ((), at(1000)):
         assert "content is not yaml" in ann.refused(*command, *options)
     assert ann.list_open() == []

@@ -1,4 +1,4 @@
-"""``nacos-core rollout`` with real applications, and the refusals and rights of rollouts."""
+"""The commands for rollouts with real applications, and the refusals and rights of rollouts."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core.testing
+from nacos_core import cli
 from nacos_core.tools.backup import command as backup
 from nacos_core.tools.backup import restore
-from nacos_core.tools.changes import rollout
 from nacos_core.tools.cluster import command as cluster
 from nacos_core.tools.config import command as config
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
@@ -50,7 +50,7 @@ def test_fatal_value_reaches_one_of_20_applications(tmp_path: Path, capsys: pyte
 
     def roll_out(content: str, pause: str) -> int:
         options = ("--pause", pause, "--wait", "--server", node.address, "--timeout", "60")
-        return rollout.main(["start", "app.properties", content, *options])
+        return config.main(["set", "app.properties", content, "--steps", "5,25,100", *options])
 
     with NodeProcess(tmp_path / "node") as node, printed.open("w") as output:
         call_http(node.port, "POST", f"{ADMIN}/cs/config", form=KEY | {"content": "pool=10"})
@@ -75,22 +75,22 @@ def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
         return call_http(node.port, "GET", f"{ADMIN}/cs/rollout/list", KEY).json["data"][0]
 
     def run(*arguments: str) -> int:
-        return rollout.main([*arguments, "--server", node.address, "--timeout", "60"])
+        return cli.main([*arguments, "--server", node.address, "--timeout", "60"])
 
     with NodeProcess(tmp_path / "node") as node:
         call_http(node.port, "POST", f"{ADMIN}/cs/config", form=KEY | {"content": "pool=10"})
         command = [sys.executable, str(APPLICATIONS), node.address, "4"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as applications:
             assert all(applications.stdout.readline() for _ in range(4))
-            assert run("start", "app.properties", "pool=20", "--steps", "50", "--pause", "5") == 0
+            assert run("config", "set", "app.properties", "pool=20", "--steps", "50", "--pause", "5") == 0
             wait_until(lambda: find()["step"] > 0, PATIENCE_S, lambda: str(find()))
-            assert run("pause", "app.properties") == 0
+            assert run("changes", "pause", id := find()["changeId"]) == 0
             assert backup.main([str(tmp_path / "backup"), "--server", node.address]) == 0
             node.kill()
             node.data.rename(tmp_path / "lost")
             assert restore.main([str(tmp_path / "backup"), "--data", str(node.data)]) == 0
             node.start()
-            follow = [*COMMAND, "rollout", "continue", "app.properties", "--wait", "--server", node.address]
+            follow = [*COMMAND, "changes", "continue", id, "--wait", "--server", node.address]
             with subprocess.Popen([*follow, "--timeout", "60"], stdout=subprocess.PIPE, text=True) as following:
                 first_line = following.stdout.readline()
                 assert cluster.main(["resume", "--server", node.address, "--timeout", "60"]) == 0
@@ -109,20 +109,21 @@ def server() -> Iterator[nacos_core.testing.Server]:
 @pytest.mark.thorough
 def test_person_continues_pauses_and_aborts(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture) -> None:
     def run(*arguments: str) -> tuple[int, str]:
-        return rollout.main([*arguments, "--server", server.url, "--timeout", "60"]), "".join(capsys.readouterr())
+        return cli.main([*arguments, "--server", server.url, "--timeout", "60"]), "".join(capsys.readouterr())
 
-    assert run("status", "a.yaml")[0] == 1
-    for wrong in (("--steps", "25,5"), ("--steps", "0"), ("--steps", "101"), ("--pause", "0"), ("--tolerance", "51")):
-        assert run("start", "a.yaml", "v: 2", *wrong)[0] == 2
-    assert "nothing to roll out" in run("start", "a.yaml", "v: 1")[1]
-    code, text = run("start", "a.yaml", "v: 2", "--pause", "1", "--steps", "50", "--wait")
+    start = ("config", "set", "a.yaml")
+    for wrong in (("25,5",), ("0",), ("101",), ("50", "--pause", "0"), ("50", "--tolerance", "51")):
+        assert run(*start, "v: 2", "--steps", *wrong)[0] == 2
+    assert "Nothing was changed" in run(*start, "v: 1", "--steps", "50")[1]
+    code, text = run(*start, "v: 2", "--pause", "1", "--steps", "50", "--wait")
     assert (code, "waiting, step 0 of 2: no client listens" in text) == (6, True)
-    assert "paused" in run("pause", "a.yaml")[1]
-    assert run("continue", "a.yaml", "--wait")[0] == 6
-    assert json.loads(run("abort", "a.yaml", "--json")[1])["state"] == "aborted"
-    assert run("wait", "a.yaml")[0] == 5
-    assert run("abort", "a.yaml") == (1, "nacos-core rollout abort: a.yaml has no active rollout\n")
-    assert "a person aborted it" in run("list", "--namespace", "*")[1]
+    id = json.loads(run("changes", "list", "--open", "--json")[1])[0]["changeId"]
+    assert "paused" in run("changes", "pause", id)[1]
+    assert run("changes", "continue", id, "--wait")[0] == 6
+    assert f"Aborted {id}" in run("changes", "undo", id)[1]
+    code, text = run("changes", "wait", id)
+    assert (code, "a person aborted it" in text) == (5, True)
+    assert "takes no steps now" in run("changes", "pause", id)[1]
 
 
 def test_start_names_a_release_that_hides_it(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture) -> None:
@@ -130,7 +131,7 @@ def test_start_names_a_release_that_hides_it(server: nacos_core.testing.Server, 
     assert config.main(["set", "hidden", "1", *options]) == 0
     assert config.main(["gray", "start", "hidden", "2", "--tag", "t", *options]) == 0
     capsys.readouterr()
-    assert rollout.main(["start", "hidden", "3", *options]) == 0
+    assert config.main(["set", "hidden", "3", "--steps", "50", *options]) == 0
     (warning,) = capsys.readouterr().err.splitlines()
     assert "the gray release tag_t is running" in warning
 

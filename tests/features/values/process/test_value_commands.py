@@ -136,10 +136,6 @@ def test_change_is_tried_made_and_taken_back(nacos: Commands) -> None:
         "db2",
         "public/db.host is unchanged.\n",
     )
-    assert "1 value " in nacos.ok("config", "applies")
-    number = nacos.run("config", "applies", "--json").json()[0]["id"]
-    assert "changed value  public" in nacos.ok("config", "applies", number)
-    assert "the value public/db.host" in nacos.refused("config", "undo", number, "--namespace", "dev")
     nacos.ok(*undo)
     versions = nacos.run("value", "history", "db.host", "--json").json()
     assert ([each["value"] for each in versions], versions[1]["message"]) == (["db1", "db2", "db1"], "new machine")
@@ -198,7 +194,7 @@ def test_finished_content_replaces_a_template_only_on_purpose(nacos: Commands) -
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize(
-    "command", [("config", "set"), ("config", "gray", "start", "--tag", "t"), ("rollout", "start")]
+    "command", [("config", "set"), ("config", "gray", "start", "--tag", "t"), ("config", "set", "--steps", "50")]
 )
 def test_references_in_a_plain_content_are_pointed_out(nacos: Commands, command: tuple[str, ...]) -> None:
     for name, options, is_warned in (("a", (), True), ("b", ("--no-values",), False), ("c", ("--values",), False)):
@@ -247,7 +243,7 @@ def test_server_without_values_gets_no_template(
     for command in (
         ("config", "set", "app.yaml", "--values", TEMPLATE),
         ("config", "gray", "start", "app.yaml", "--percent", "100", "--values", TEMPLATE),
-        ("rollout", "start", "app.yaml", "--values", TEMPLATE),
+        ("config", "set", "app.yaml", "--steps", "50", "--values", TEMPLATE),
         ("config", "import", tmp_path / "a.zip", "--policy", "overwrite"),
         ("config", "apply", tmp_path / "git"),
         ("value", "set", "a", "b"),
@@ -287,14 +283,14 @@ def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
         change = ("value", "set", "db.password", "--secret")
         assert "fill in 2 configurations" in ann.ok(*change, "--dry-run", stdin=b"rotated-9z")
         assert "--review" in ann.refused(*change, stdin=b"rotated-9z")
-        id = json.loads(ann.ok(*change, "--review", "rotate", "--json", stdin=b"rotated-9z"))["request"]["id"]
-        shown = admin.ok("review", "show", id)
+        id = json.loads(ann.ok(*change, "--review", "rotate", "--json", stdin=b"rotated-9z"))["request"]["changeId"]
+        shown = admin.ok("changes", "show", id)
         assert ("value.set public/db.password" in shown, "app.yaml" in shown, "rotated-9z" in shown) == (
             True,
             True,
             False,
         )
-        admin.ok("review", "approve", id, "--revision", "1")
+        admin.ok("changes", "approve", id, "--revision", "1")
         assert read(ann)["word"] == "rotated-9z"
 
 
@@ -303,7 +299,7 @@ def test_release_without_the_value_is_named_wherever_it_changes(nacos: Commands,
     nacos.ok("config", "gray", "start", "app.yaml", "--values", "--percent", "100", "word: ${{ db.password }}")
     (tmp_path / "values.yaml").write_text("db.host: db3\n")
     changed = nacos.run("value", "set", "db.host", "db2", "--json")
-    undone = nacos.run("config", "undo", str(changed.json()["applyId"]))
+    undone = nacos.run("changes", "undo", changed.json()["changeId"])
     for printed in (changed, undone, nacos.run("config", "plan", str(tmp_path))):
         assert "the gray release percent of public/DEFAULT_GROUP/app.yaml runs" in printed.err
         assert "follows" not in printed.err

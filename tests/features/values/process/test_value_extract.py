@@ -85,10 +85,10 @@ def test_rotation_reaches_all_places(nacos: Commands) -> None:
 
 def test_attributes_stay_and_undo_restores_the_contents(nacos: Commands, tmp_path: Path) -> None:
     nacos.ok("config", "set", "orders.yaml", CONFIGS["orders.yaml"], "--description", "of the shop")
-    id = nacos.run(*EXTRACT, "--yes", "--json").json()["applyId"]
+    id = nacos.run(*EXTRACT, "--yes", "--json").json()["changeId"]
     nacos.ok("config", "export", "--folder", tmp_path)
     assert "of the shop" in (tmp_path / "configs" / ".metadata.yml").read_text()
-    nacos.ok("config", "undo", id)
+    nacos.ok("changes", "undo", id)
     assert ({name: stored(nacos, name) for name in CONFIGS}, list_values(nacos)) == (CONFIGS, {})
 
 
@@ -224,7 +224,7 @@ def test_protected_namespace_gets_one_request() -> None:
         assert "right 'u'" in ann.refused(*EXTRACT, "--yes", "--review", "extract")
         admin.ok("permission", "add", "team", "public:*:value/*", "u")
         assert "--review" in ann.refused(*EXTRACT, "--yes")
-        id = ann.run(*EXTRACT, "--yes", "--review", "extract", "--json").json()["request"]["id"]
-        assert (SECRET in admin.ok("review", "show", id), list_values(admin)) == (False, {})
-        admin.ok("review", "approve", id, "--revision", "1")
+        id = ann.run(*EXTRACT, "--yes", "--review", "extract", "--json").json()["request"]["changeId"]
+        assert (SECRET in admin.ok("changes", "show", id), list_values(admin)) == (False, {})
+        admin.ok("changes", "approve", id, "--revision", "1")
         assert (len(list_values(admin)), served(admin)) == (2, CONFIGS)

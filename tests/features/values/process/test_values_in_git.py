@@ -119,7 +119,7 @@ def test_values_and_templates_change_together(team: Team, options: tuple[str, ..
     assert "Values: 2 to create, 1 to change, 2 to remove." in printed
     assert (team.read("dev"), team.is_in_step()) == ({"word": f"{SECRET}dev", "pool": 3, "region": "us"}, True)
     if not options:
-        team.ok("config", "undo", "4")
+        team.ok(*printed.split("`")[-2].split()[1:4])
         assert team.read("dev") == {"word": f"{SECRET}dev", "pool": 2, "region": "eu"}
 
 

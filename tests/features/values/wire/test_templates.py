@@ -8,8 +8,9 @@ import zipfile
 import pytest
 import yaml
 
+from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, upload_of
-from support.values import APPLY, VALUE, apply, done, publish_template, read_as_client, refusal, served, set_value
+from support.values import VALUE, apply, done, publish_template, read_as_client, refusal, served, set_value
 from support.wire.client import GrpcConnection
 
 TEMPLATE = "password: ${{ db.password }}\n"
@@ -173,7 +174,7 @@ def test_apply_changes_values_and_templates_together_or_not_at_all(admin):
     assert admin.ask("GET", VALUE, namespaceId="prod", name="db.host").status == 404
     summary = done(apply(admin, {"publish": [good], "values": values}))
     assert (summary["createdCount"], summary["valuesCount"], served(admin, dataId="b.yaml")) == (1, 1, "host: db1\n")
-    done(admin.ask("POST", f"{APPLY}/undo", id=summary["id"]))
+    done(admin.ask("POST", f"{CHANGE}/undo", id=summary["changeId"]))
     assert admin.content(dataId="b.yaml") is None
     assert admin.ask("GET", VALUE, namespaceId="prod", name="db.host").status == 404
 
@@ -183,7 +184,7 @@ def test_undo_of_an_apply_that_made_a_template_gives_the_plain_content(admin):
     key = KEY | {"dataId": "b.yaml"}
     revision = admin.do("GET", "/nacos/v3/console/cs/config/version", **key)["revision"]
     wanted = key | {"revision": revision, "content": TEMPLATE, "attributes": {"values": "true"}}
-    done(admin.ask("POST", f"{APPLY}/undo", id=done(apply(admin, {"publish": [wanted]}))["id"]))
+    done(admin.ask("POST", f"{CHANGE}/undo", id=done(apply(admin, {"publish": [wanted]}))["changeId"]))
     assert (served(admin, dataId="b.yaml"), admin.do("GET", CONFIG, **key).get("values")) == ("password: old\n", None)
 
 

@@ -7,8 +7,9 @@ import pytest
 
 from features.review.wire.test_review import OPEN
 from nacos_core.errors import InvalidParameter
+from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, REQUEST, id_of, upload_of
-from support.values import APPLY, apply, done, publish_template, refusal, served, set_value
+from support.values import apply, done, publish_template, refusal, served, set_value
 
 TEMPLATE, PLAIN, UNFIT = "a: 1\npassword: ${PW:${{ pw }}}\n", "password: ${{ pw }}\n", "x7}Kp9"
 pytestmark = pytest.mark.confirms("plain-secret", "ends-change")
@@ -33,7 +34,7 @@ def test_each_change_of_a_value_needs_force(admin):
     assert served(admin) == "a: 1\npassword: ${PW:x7}Kp9}\n"
     refusal(set_value(admin, "pw", UNFIT))  # or it would confirm a guess
     for write in (
-        lambda id, **more: admin.ask("POST", f"{APPLY}/undo", id=id, **more),
+        lambda id, **more: admin.ask("POST", f"{CHANGE}/undo", id=f"apply-{id}", **more),
         lambda id, **more: set_value(admin, "pw", restore=forced["applyId"], **more),
         lambda id, **more: apply(
             admin, {"values": [{"namespaceId": "prod", "name": "pw", "revision": id, "value": UNFIT}]}, **more

@@ -7,6 +7,7 @@ import pytest
 
 from features.review.wire.test_review import OPEN, in_node
 from nacos_core.features.webhooks.state import Webhooks
+from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, User, id_of
 from support.values import APPLY, VALUE, done, publish_template, refusal, served, set_value, show_value
 
@@ -38,10 +39,12 @@ def test_change_fills_all_users_in_one_entry_and_can_be_taken_back(admin, server
     changed = done(set_value(admin, "db.password", 'sec"ond', changeMessage="rotation"))
     assert [each["dataId"] for each in changed["users"]] == ["a.yaml", "b.json"]
     assert (served(admin), served(admin, dataId="b.json")) == ('password: sec"ond\n', '{"p": "sec\\"ond"}')
-    assert admin.do("GET", APPLY, id=changed["applyId"])["values"] == [NAME | {"operation": "U"}]
-    done(admin.ask("POST", f"{APPLY}/undo", id=changed["applyId"]))
+    assert [each["name"] for each in admin.do("GET", CHANGE, id=changed["changeId"])["change"]["items"]] == [
+        NAME["name"]
+    ]
+    done(admin.ask("POST", f"{CHANGE}/undo", id=changed["changeId"]))
     assert served(admin, dataId="b.json") == '{"p": "first-secret"}'
-    assert "the value prod/db.password" in refusal(admin.ask("POST", f"{APPLY}/undo", id=changed["applyId"]))
+    assert "the value prod/db.password" in refusal(admin.ask("POST", f"{CHANGE}/undo", id=changed["changeId"]))
     done(set_value(admin, "db.password", restore=changed["applyId"]))
     assert served(admin) == 'password: sec"ond\n'
 
@@ -78,7 +81,7 @@ def test_value_in_use_is_neither_removed_nor_withdrawn(admin):
 
 def test_removal_can_be_taken_back_but_gives_no_secret_to_a_plain_value(admin):
     done(admin.ask("DELETE", CONFIG, **KEY))
-    done(admin.ask("POST", f"{APPLY}/undo", id=done(admin.ask("DELETE", VALUE, **NAME))["applyId"]))
+    done(admin.ask("POST", f"{CHANGE}/undo", id=done(admin.ask("DELETE", VALUE, **NAME))["changeId"]))
     assert admin.do("POST", f"{VALUE}/reveal", **NAME) == "first-secret"
     done(admin.ask("DELETE", VALUE, **NAME))
     done(set_value(admin, "db.password", "plain"))
@@ -222,7 +225,7 @@ def test_secret_appears_in_no_view_for_people(team, server):
         admin.do("GET", "/nacos/v3/admin/cs/history", **KEY, nid=event),
         admin.do("GET", f"{console}/config/version", **KEY, secrets="reveal"),
         admin.do("GET", f"{console}/config/version", **copied, secrets="hide")["content"],
-        admin.do("GET", f"{APPLY}/list"),
+        admin.do("GET", f"{CHANGE}/list"),
         admin.do("GET", "/nacos/v3/auth/audit/list"),
     ]
     queued = repr(events)

@@ -37,7 +37,7 @@ async def foresee(
         opened: all of the server, with their effects.
     """
     forecast = None
-    if server.is_own and plan.is_atomic:
+    if plan.is_atomic:
         with suppress(ServerRefused):  # the plan or the apply reports its mistakes
             has_steps = terms.get("steps") is not None
             flags = {"inSteps": has_steps, "folder": True, "force": _CHECKED}

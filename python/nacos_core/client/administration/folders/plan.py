@@ -19,7 +19,7 @@ from nacos_core.client.administration.terms import Progress
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.client.any_server.server import AnyServer, run_all
-from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
@@ -236,7 +236,7 @@ async def make_plan(
     progress: Progress | None,
 ) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
-    plan = Plan(server.is_own and await _has_applies(server), namespaces)
+    plan = Plan(server.is_own, namespaces)
     plan.known_namespaces = {DEFAULT_NAMESPACE: ""} | {it.id: it.name for it in await server.namespaces(is_brief=True)}
     planner = _Planner(server, folder, plan, group=group, prunes=prunes, line_ends=line_ends)
     for number, namespace in enumerate(namespaces):
@@ -367,14 +367,6 @@ async def _add_values(
         return step._replace(known=found.get(step.key, ()))
 
     plan.steps = await run_all(add_known, plan.steps)
-
-
-async def _has_applies(server: AnyServer) -> bool:
-    try:
-        await server.admin.request("GET", f"{APPLY_PATH}/list", {})
-    except NotFound:
-        return False
-    return True
 
 
 def complete(server: AnyServer, folder: SeedFolder, key: Key, old: Config | None, line_ends: str) -> Config:

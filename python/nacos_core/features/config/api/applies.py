@@ -17,7 +17,6 @@ from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosC
 from nacos_core.features.change_store.records import Record
 from nacos_core.features.change_store.state import ChangeStore
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
-from nacos_core.features.config.apply_summaries import describe_apply
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items, rebase_apply
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder
@@ -264,7 +263,19 @@ async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
     name = f"apply-{await write_apply(call, command, None)}"
     record = call.context.state[ChangeStore].find(name)
     record = record or Record((name,), "apply", call.context.wall_clock(), command.source_user, command.message)
-    return describe_apply(record, record.configs, record.values).summary
+    created, changed, removed = (sum(each.operation == letter for each in record.configs) for letter in "IUD")
+    return ApplySummary(
+        record.apply_number,
+        time=record.time_ms,
+        user=record.user,
+        message=record.message,
+        namespaces=sorted({each.key[0] for each in record.configs} | {each.namespace for each in record.values}),
+        created_count=created,
+        changed_count=changed,
+        removed_count=removed,
+        values_count=len(record.values),
+        change_id=record.id,
+    )
 
 
 async def write_apply(

@@ -1,3 +1,0 @@
-"""The path of ``nacos_core.client.model`` in version 0.2.0."""
-
-from nacos_core.client.model import Config as Config

@@ -1,1 +1,0 @@
-"""A package of version 0.1.0."""
