@@ -211,8 +211,3 @@ def test_troubles_of_the_cluster_are_problems(capsys: pytest.CaptureFixture[str]
     assert f"member {cluster.addresses[2]} does not answer" in problems[0]
     lines = capsys.readouterr().out.splitlines()
     assert [line.removeprefix("  problem  health ") for line in lines if "problem" in line] == problems
-
-
-def test_problems_of_an_older_server_are_read_from_health() -> None:
-    with web_server(body={"version": "0.1.0", "startup_mode": "cluster", "problems": ["no leader is known"]}) as port:
-        assert "problem health: no leader is known" in examine(port, free_ports(1)[0])

@@ -75,10 +75,6 @@ class _Troubles(msgspec.Struct):
     data: list[_Trouble]
 
 
-class _Health(msgspec.Struct):
-    problems: list[str] = []
-
-
 class _Writer(msgspec.Struct):
     name: str
     bytes: int
@@ -243,12 +239,10 @@ async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_s
 
 
 async def _read_troubles(http: HttpClient, server: "ServerAddress") -> list[str]:
-    """Return the troubles that the server names. nacos-core 0.1.0 has them only in ``/health``; Nacos has none."""
+    """Return the troubles that the server names. Nacos has none."""
     with suppress(msgspec.MsgspecError):
         response = await http.get(server, _TROUBLES_PATH)
         return [each.text for each in msgspec.json.decode(response.body, type=_Troubles).data]
-    with suppress(msgspec.MsgspecError):
-        return msgspec.json.decode((await http.get(server, "/health")).body, type=_Health).problems
     return []
 
 

@@ -48,8 +48,6 @@ _UNKNOWN_TO_REGISTRY: Final = -401
 NO_HANDLER: Final = 302
 _FORBIDDEN: Final = 403
 _OK: Final = 200
-OUTCOME_UNKNOWN: Final = "outcome unknown"
-"""Servers before 0.6.0 name no kinds of errors. Only this text tells that a write was not confirmed in time."""
 _ASKS_FOR_KINDS: Final = {ERROR_HEADER: "kind"}
 _AFTER_PAUSE: Final = {"kind": MemberWasPaused.wire_kind}
 """The data of a refusal by a member that cannot know whether the sender still waits."""
@@ -253,7 +251,7 @@ class Session:
             await self._remote.admin.aclose()
 
     async def is_nacos(self, over: Requests | None = None) -> bool:
-        """Return whether the server lacks the requests that only nacos-core has. Version 0.1.0 lacks them, too.
+        """Return whether the server lacks the requests that only nacos-core has.
 
         Raises:
             Unreachable: no server responds.
@@ -338,8 +336,6 @@ class Session:
         if status.error_code == _UNREGISTERED:
             current.connection.drain("the server has dropped the registration of this connection")
             raise ConnectionLost(message, was_sent=False)
-        if message.startswith(OUTCOME_UNKNOWN):
-            raise OutcomeUnknown(message)
         if status.error_code == _FORBIDDEN:
             if self._login is not None and self._login.is_old(current.server):
                 self._login.forget(current.server)

@@ -1,4 +1,4 @@
-"""Named values and secrets over HTTP (docs/reference/values.md). Nacos and nacos-core 0.2.0 have none."""
+"""Named values and secrets over HTTP (docs/reference/values.md). Nacos has none."""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final

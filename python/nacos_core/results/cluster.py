@@ -257,8 +257,7 @@ class ClusterStatus(msgspec.Struct):
 
     members: list[MemberDetail]
     raft: RaftState
-    upgrade: Upgrade | None
-    """None from a server before 0.3.0."""
+    upgrade: Upgrade
     sites: Sites | msgspec.UnsetType = msgspec.UNSET
 
 

@@ -122,7 +122,6 @@ class Callers(msgspec.Struct, rename="camel", kw_only=True):
     is_registered: bool
     """Whether the service exists now."""
     state: State | msgspec.UnsetType = msgspec.UNSET
-    """Servers of 0.4.0 omit it."""
     hidden_count: int
     """Callers that the user may not read."""
     last_read_time: int | None

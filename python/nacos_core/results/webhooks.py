@@ -24,7 +24,7 @@ class ListedWebhook(msgspec.Struct, rename="camel"):
     error: str
     """Why the last attempt has failed; empty after a success."""
     differences: bool = True
-    """It gets changed lines, not only the names of their keys. Older servers always send them."""
+    """It gets changed lines, not only the names of their keys."""
 
 
 class AddedWebhook(msgspec.Struct):

@@ -141,7 +141,7 @@ def test_import_that_lacks_a_listed_file_fails(server, tmp_path):
         ]
 
 
-def test_client_notices_what_an_older_server_has_left_out():
+def test_client_notices_what_nacos_has_left_out():
     unpacked = archive.unpack(pack({"G/订单.yaml": "a: 1", ".metadata.yml": list_items("G/订单.yaml", "G/gone")}))
     answer = BulkResult(0, 0, unrecognized_data=[{"itemName": "Item not found in file: G/订单.yaml"}])
     assert [each.data_id for each in _list_left_out(unpacked, answer)] == ["gone", "订单.yaml"]

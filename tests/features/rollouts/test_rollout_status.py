@@ -11,8 +11,13 @@ from nacos_core.tools.changes.following import describe_rollout
 RUNNING = {"id": 1, "dataId": "a", "state": "running", "step": 1, "steps": [5, 100], "endTime": 0, "reason": ""}
 RUNNING |= dict.fromkeys(("namespaceId", "groupName", "user", "message"), "")
 RUNNING |= dict.fromkeys(("pauseSeconds", "tolerancePercent", "startTime", "dueTime"), 0)
-NOBODY = dict.fromkeys(("goneCount", "interruptedCount", "unhealthyCount", "behindCount"), 0)
-"""These are the fields of 0.2.0."""
+RUNNING |= {"changeId": "change-1", "configsCount": 1, "valuesCount": 0}
+RUNNING["evidence"] = (
+    dict.fromkeys(("summary", "withoutCanary", "rejection"), "")
+    | {f"{each}Count": 0 for each in ("addresses", "clients", "instances", "applied", "rejected", "unheard", "allowed")}
+    | {"checks": [], "seconds": 0}
+)
+NOBODY = {f"{each}Count": 0 for each in ("gone", "interrupted", "unhealthy", "behind", "failing", "rejected")}
 
 
 @pytest.mark.parametrize(

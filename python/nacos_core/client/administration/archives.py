@@ -82,7 +82,8 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
         await Namespaces(remote).create(remote.namespace)
         warn(f"namespace {remote.namespace} did not exist, and was created")
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
-    result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
+    counts = {"succCount": 0, "skipCount": 0}  # Nacos may omit them
+    result = decode(counts | {name: each for name, each in found.items() if each is not None}, BulkResult)
     result.fail_data += _list_left_out(unpacked, result)
     warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))
     change = remote.conclude(result) if result.succ_count else Change("", "unchanged", result)

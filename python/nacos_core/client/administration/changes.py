@@ -13,7 +13,7 @@ from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
 from nacos_core.client.administration.terms import AnyChange, Change, Force, Terms, id_of, submittable
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotFound, NotSupported, ServerRefused, Unreachable
+from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, Page
 from nacos_core.common.meetings import list_warnings
@@ -69,8 +69,6 @@ class Changes:
             found = await self._remote.send(
                 "GET", f"{CHANGE_PATH}/list", cursor=position or None, pageSize=page_size, **query
             )
-            if data_id and any("changeId" not in each for each in found["changes"]):  # it has ignored the filter
-                raise NotSupported(respell("this server has no timelines, because it is an older version: use --name"))
             page = decode(found, ChangePage)
             if page.next is None and not open_only:
                 effects.warn_of_reach(page, to_ms(since) if since else None)
@@ -135,14 +133,9 @@ class Changes:
         id = found.change.change_id
         warn(*found.warnings)
         if dry_run:
-            # Only a cluster without members of 0.3.0 makes such ids. They would ignore ``dryRun``, and undo it.
-            checked = NewChange(None, None)
-            if id.startswith("change-"):
-                checked = await remote.post(
-                    f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
-                )
-            elif found.obstacle:
-                raise ServerRefused(found.obstacle.text)
+            checked = await remote.post(
+                f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
+            )
             warn(*map(respell, list_warnings(checked.meetings)))
             return Change("", "checked", checked, meetings=tuple(checked.meetings))
         if remote.steps:

@@ -1,9 +1,8 @@
 """``client.cluster``."""
 
 import os
-from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import anyio
 import msgspec
@@ -12,10 +11,9 @@ from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.overview import collect
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotSupported, ServerRefused
+from nacos_core.client.errors import ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking
-from nacos_core.domain.accounts import REVOCATIONS
 from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import OutcomeUnknown, SettingsError
 from nacos_core.results.cluster import (
@@ -45,19 +43,16 @@ class Cluster:
 
     def __init__(self, remote: Remote) -> None:
         self._remote = remote
-        self._sites = remote.lacking("this server has no sites: it is Nacos, or older than 0.4.0")
-        self._secrets = remote.lacking("this server has one cluster secret at most: it is Nacos, or older than 0.7.0")
-        self._upgrades = remote.lacking(
-            "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
-        )
+        self._sites = remote.lacking("this server has no sites: it is Nacos")
+        self._secrets = remote.lacking("this server has one cluster secret at most: it is Nacos")
+        self._upgrades = remote.lacking("this server has no such step: it is Nacos")
 
     async def status(self) -> ClusterStatus:
         """Return the members, the leader and the lag of replication, as one member sees them."""
         members = await self._remote.send("GET", f"{_PATH}/node/list")
         raft = await self._remote.get(f"{_CORE}/raft/state", RaftState)  # Nacos has members of another form
-        status = ClusterStatus(decode(members, list[MemberDetail]), raft, None)
-        with suppress(NotSupported):
-            status.upgrade = await self._upgrades.get(f"{_PATH}/upgrade", Upgrade)
+        upgrade = await self._upgrades.get(f"{_PATH}/upgrade", Upgrade)
+        status = ClusterStatus(decode(members, list[MemberDetail]), raft, upgrade)
         if any(each.extend_info.site is not msgspec.UNSET for each in status.members):
             status.sites = await self._sites.get(f"{_PATH}/sites", Sites)
         return status
@@ -116,13 +111,11 @@ class Cluster:
                 f"{error}. An interrupted promotion does not go on by itself: when the members of {site} run, "
                 f"repeat {again}"
             ) from None
-        if found["source"] is not None and "openWork" not in found:
-            warn("this server has 0.4.0, which does not hold scheduled changes and rollouts")
         return decode(found, Promotion)
 
     async def unmerged(self) -> UnmergedChanges:
         """Return the changes that only the former primary had at a forced promotion."""
-        return _read_unmerged(await self._sites.send("GET", f"{_PATH}/unmerged"))
+        return decode(await self._sites.send("GET", f"{_PATH}/unmerged"), UnmergedChanges)
 
     async def save_unmerged(self, folder: str | os.PathLike[str]) -> SavedChanges:
         """Write the unmerged configurations and values into a new folder. Conflicts and secrets go beside it."""
@@ -136,7 +129,7 @@ class Cluster:
 
     async def dismiss_unmerged(self) -> UnmergedChanges:
         """Delete the unmerged changes and their backups on all members, and return them."""
-        return _read_unmerged(await self._sites.send("DELETE", f"{_PATH}/unmerged"))
+        return decode(await self._sites.send("DELETE", f"{_PATH}/unmerged"), UnmergedChanges)
 
     async def encryption(self, *, expect: str | None = None, wait_seconds: float = 0) -> ClusterEncryption:
         """Return the keys of all members, and whether plain text and old keys are gone.
@@ -187,23 +180,6 @@ class Cluster:
                 Remote(admin.at(server).without_confirmation(), self._remote.namespace)
             )
         return found
-
-
-def _read_unmerged(found: Any) -> UnmergedChanges:
-    if "gaps" not in found:
-        _complete_released(found)
-    return decode(found, UnmergedChanges)
-
-
-def _complete_released(found: Any) -> None:
-    """Add the fields that a server of 0.4.0 does not send."""
-    equal = set(map(tuple, found["equal"]))
-    for each in found["changes"]:
-        now = "" if each["key"] is None else "equal" if tuple(each["key"]) in equal else "differs"
-        each.update(now=now, value=None, isRevocation=each["action"] in REVOCATIONS)
-    found["changes"].sort(key=lambda each: not each["isRevocation"])
-    gap = "this server runs 0.4.0, which omits values and does not notice newer changes: ask an upgraded member"
-    found.update(gaps=[gap], damaged={})
 
 
 class BlockingCluster(FoundPart[Cluster]):

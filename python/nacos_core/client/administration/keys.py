@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, Unpack
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
 
 import msgspec
 from msgspec.structs import replace
@@ -12,12 +12,12 @@ from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode, name_override
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused
+from nacos_core.client.errors import NoSuchRoute, NotFound
 from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.errors import SettingsError
 from nacos_core.results.keys import (
     ConfigKey,
     ItemEdit,
@@ -37,8 +37,6 @@ KeyValue: TypeAlias = str | int | float | bool | Sequence[object]
 Item: TypeAlias = KeyValue | Mapping[str, object] | None
 
 _PATH: Final = "/nacos/v3/admin/cs/config/key"
-_INVALID: Final = 20002
-"""The result code for a body that the server cannot read, and for other refused parameters."""
 _NO_HISTORY: Final = (
     "this server has no history of keys: it is Nacos, or an older version. "
     "`nacos-core config history` lists the versions of the whole content"
@@ -181,11 +179,7 @@ class Keys:
             data = await self._remote.admin.request("GET", f"{_PATH}/list", query)
         except NoSuchRoute:
             return _add_typed(await self._open_locally(data_id, group).read(key, reveals=reveal))
-        found = decode(data, KeyList).keys
-        if _is_from_0_6(data) and any(each.type == "list" or each.obstacle for each in found):
-            with suppress(ServerRefused, ConfigRefused):  # it gives lists and aliases as they are written
-                found = await self._open_locally(data_id, group).read(key, reveals=reveal)
-        return _add_typed(found)
+        return _add_typed(decode(data, KeyList).keys)
 
     @submittable
     async def _change(
@@ -193,16 +187,11 @@ class Keys:
     ) -> Change[KeysChanged]:
         remote = self._remote.on(name_override(terms), has_steps=True)
         query = remote.name_config(data_id, group) | encode(changeMessage=remote.reason or None, dryRun=dry_run or None)
-        newer = {name: each for name, each in (("items", wanted.items), ("exact", wanted.exact)) if each}
-        body = msgspec.json.encode({"edits": wanted.edits, "plan": remote.steps or None, **newer})
+        optional = {name: each for name, each in (("items", wanted.items), ("exact", wanted.exact)) if each}
+        body = msgspec.json.encode({"edits": wanted.edits, "plan": remote.steps or None, **optional})
         try:
             done = decode(await remote.admin.send_json(_PATH, query, body), KeysChanged)
         except NoSuchRoute:
-            return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
-        except ServerRefused as error:
-            is_newer = newer or any(each.spelling in ("boolean", "number") for each in wanted.edits)
-            if not (is_newer and error.code == _INVALID and await self._is_0_6(data_id, group)):
-                raise
             return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
         others = (str(each) for each in done.objections if "key" not in each.arguments)  # those are warnings too
         warn(*map(respell, (*done.warnings, *others)))
@@ -210,13 +199,6 @@ class Keys:
             return Change("", done.state, done, meetings=tuple(done.meetings))
         change = remote.conclude(done, done.change_id)
         return change if done.state == "done" else replace(change, state="running", details=None)
-
-    async def _is_0_6(self, data_id: str, group: str) -> bool:
-        """Return whether the server has the routes, but refuses items and the newer spellings."""
-        with suppress(ServerRefused):
-            query = self._name(data_id, group, None, reveal=False)
-            return _is_from_0_6(await self._remote.admin.request("GET", f"{_PATH}/list", query))
-        return False
 
     def _name(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> dict[str, str]:
         return self._remote.name_config(data_id, group) | encode(key=key, secrets="reveal" if reveal else "hide")
@@ -227,12 +209,8 @@ class Keys:
         return LocalKeys(self._remote, self._configs, data_id, group)
 
 
-def _is_from_0_6(listed: Any) -> bool:
-    return any("typed" not in each for each in listed["keys"])
-
-
 def _add_typed(keys: Sequence[ConfigKey]) -> Sequence[ConfigKey]:
-    """Add the typed values that an older server omits, or that JSON cannot carry."""
+    """Add the typed values that JSON cannot carry."""
     from nacos_core.formats.keys.outline import Single  # most programs do without keys
     from nacos_core.formats.keys.typed import to_typed
 
@@ -240,7 +218,7 @@ def _add_typed(keys: Sequence[ConfigKey]) -> Sequence[ConfigKey]:
         if each.typed is None and each.type != "list":
             each.typed = to_typed(Single(each.type, each.value))
         elif each.typed is None:
-            with suppress(ValueError):  # 0.6.0 shows viewers a list as it is written
+            with suppress(ValueError):  # a list that is shown as it is written
                 each.typed = json.loads(each.value)
     return keys
 

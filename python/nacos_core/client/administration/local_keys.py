@@ -1,4 +1,4 @@
-"""Reads and edits keys in place of Nacos or an older server, which know only whole contents."""
+"""Reads and edits keys in place of Nacos, which knows only whole contents."""
 
 import random
 from contextlib import suppress

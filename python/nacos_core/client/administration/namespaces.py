@@ -7,7 +7,7 @@ from typing import Final
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import PROTECTIONS_PATH, Remote
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
@@ -28,12 +28,12 @@ class Namespaces:
     @one_page
     async def list(self) -> Sequence[NamespaceDetail]:
         """Iterate over the namespaces that were created."""
-        return await self._remote.get(f"{_PATH}/list", list[NamespaceDetail])
+        return await _load(self._remote)
 
     async def get(self, id: str) -> NamespaceDetail:
         """Return a namespace. Raise ``NotFound`` if nobody has created it."""
         lack = "this server cannot list its namespaces: it is older than Nacos 3"
-        known = await self._remote.lacking(lack).get(f"{_PATH}/list", list[NamespaceDetail])
+        known = await _load(self._remote.lacking(lack))
         return _choose(known, namespace_of(id))
 
     async def create(self, id: str, *, name: str = "", description: str = "") -> None:
@@ -83,15 +83,17 @@ class Namespaces:
         found = [each async for each in self.protections() if each.namespace_id == namespace_of(id)]
         if not found:
             raise ServerRefused(f"the protection of {id} was accepted, but the server does not list it")
-        if ai and not found[0].ai_registry:
-            why = respell("the server has ignored --ai, which needs version 0.3.0 on all members")
-            raise NotSupported(f"{id} is protected, but its AI registry is not: {why}")
         return found[0]
 
     async def unprotect(self, id: str) -> None:
         """Allow direct changes again."""
         if not await self._remote.send("DELETE", PROTECTIONS_PATH, namespaceId=id):
             raise NotFound(f"{id} is not protected")
+
+
+async def _load(remote: Remote) -> list[NamespaceDetail]:
+    listed = await remote.send("GET", f"{_PATH}/list")
+    return decode([{"namespaceDesc": None} | each for each in listed], list[NamespaceDetail])  # Nacos may omit it
 
 
 def _choose(known: list[NamespaceDetail], id: str) -> NamespaceDetail:

@@ -120,8 +120,6 @@ def describe_formal_change(gray: "GrayVersion") -> str:
     change, start = gray.formal_change, f"after the gray release {gray.release.gray_name} began"
     if change is None:
         return ""
-    if not change.time:
-        return f"this server does not report whether the formal version changed {start}"
     user = f" by {change.user}" if change.user else ""
     return f"the formal version was changed{user} at {format_time(change.time)}, {start}"
 

@@ -70,7 +70,7 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
     found = await remote.get(path, FoundDeliveries, namespaceId=namespace or "*", behind=True, staleClients=True)
     overview.stale_clients = found.stale_clients
     for member in found.unchecked_members:
-        overview.unknown.append(f"stale applications: {member} has too many to name, or a version before 0.7.0")
+        overview.unknown.append(f"stale applications: {member} has too many to name")
     overview.rejections = [each for each in found.items if each.rejected_count]
     if found.silent_member_count:
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")

@@ -1,7 +1,6 @@
 """The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
 
 from collections.abc import Awaitable, Callable, Collection, Iterable
-from contextlib import suppress
 from copy import copy
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, Self, get_args
@@ -10,12 +9,11 @@ from urllib.parse import urlencode
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Force, Steps, Terms, id_of
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported, Objected, ServerRefused
+from nacos_core.client.errors import NoSuchRoute, NotSupported, Objected, ServerRefused
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
-from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.items import Items, Page
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
@@ -48,7 +46,7 @@ class Remote:
         """The parameters of the rollout; none if all clients get the change at once."""
         self.headers: dict[str, str] = {}
         self.receipts: list[Receipt] = []
-        """Those of the write that ``on`` has begun. Nacos and servers before 0.6.0 send none."""
+        """Those of the write that ``on`` has begun. Nacos sends none."""
         self.told: Collection[str] = ()
         """The warnings that the plan of this write has given already."""
         self.replaced_ids: Collection[str] = ()
@@ -212,7 +210,7 @@ class Remote:
     async def find_request(self, change: AnyChange) -> int:
         """Return the number of the request of a change. Raise ``ServerRefused`` if it has none."""
         kind, _, number = id_of(change).partition("-")
-        if kind == "request" and number.isdecimal():  # 0.2.0 has requests, but no changes
+        if kind == "request" and number.isdecimal():
             return int(number)
         found = await self.read_meant_change(change)
         if found.change.request_id is None:
@@ -220,15 +218,9 @@ class Remote:
         return found.change.request_id
 
     async def read_meant_change(self, change: AnyChange) -> ChangeDetails:
-        """Return a change that is to be altered. Raise ``ServerRefused`` for a number that could mean two."""
-        id = id_of(change)
-        if id.isdecimal():
-            meanings = {}
-            for name in list_readings(id):
-                with suppress(NotFound, AccessDenied):
-                    meanings[name] = (await self.read_change(name)).change.change_id
-            if doubt := explain_doubt(id, meanings):
-                raise ServerRefused(doubt)
+        """Return a change that is to be altered. A bare number is refused, because other things have numbers too."""
+        if (id := id_of(change)).isdecimal():
+            raise SettingsError(f"{id} is no id of a change: give the whole id, as in change-{id}")
         return await self.read_change(change)
 
     def name_config(self, data_id: str, group: str) -> dict[str, str]:

@@ -162,7 +162,7 @@ class Change[Details](msgspec.Struct, frozen=True):
     cluster: str = ""
     """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
     meetings: tuple[Meeting, ...] = ()
-    """The open changes and gray releases that it meets, each with its fate. Servers before 0.7.0 name none."""
+    """The open changes and gray releases that it meets, each with its fate."""
 
     @property
     def change_id(self) -> str:

@@ -135,7 +135,7 @@ class Values:
             warn(*map(respell, list_warnings(done.meetings)))
             is_checked = dry_run and not done.is_unchanged
             return Change("", "checked" if is_checked else "unchanged", done, meetings=tuple(done.meetings))
-        return remote.conclude(done, done.change_id or f"apply-{done.apply_id}")
+        return remote.conclude(done, done.change_id or "")
 
     async def _explain[Answer](self, request: Awaitable[Answer]) -> Answer:
         try:

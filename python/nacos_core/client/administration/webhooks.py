@@ -4,10 +4,9 @@ from collections.abc import Sequence
 from typing import Final, TypedDict, Unpack
 
 from nacos_core.client.administration import duplicates
-from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
@@ -46,16 +45,12 @@ class Webhooks:
         """Create a webhook. Its secret cannot be read again."""
         await anext(self.list(), None)  # so that no server without webhooks gets the secret of a robot
         async with duplicates.by_list(name, self.list):
-            return await self._remote.post(_PATH, AddedWebhook, name=name, url=url, **await self._encode(settings))
+            return await self._remote.post(_PATH, AddedWebhook, name=name, url=url, **_encode(settings))
 
     async def update(self, name: str, *, url: str | None = None, **settings: Unpack[WebhookSettings]) -> None:
         """Change a webhook. Its secret and its waiting events stay."""
         await self._require(name)
-        await self._remote.send("PUT", _PATH, name=name, url=url, **await self._encode(settings))
-        if settings.get("differences") is False and any(
-            [it.differences async for it in self.list() if it.name == name]
-        ):
-            raise NotSupported(f"{name} still gets differences, because this server always sends them: upgrade it")
+        await self._remote.send("PUT", _PATH, name=name, url=url, **_encode(settings))
 
     async def test(self, name: str) -> None:
         """Send a test event. Raise ``ServerRefused`` unless it has arrived."""
@@ -73,13 +68,11 @@ class Webhooks:
         if name not in [each.name async for each in self.list()]:
             raise NotFound(f"there is no webhook {name}")
 
-    async def _encode(self, settings: WebhookSettings) -> dict[str, object]:
-        if unknown := settings.keys() - WebhookSettings.__optional_keys__:
-            raise TypeError(f"unknown argument {min(unknown)}")
-        if settings.get("groups"):  # the version that has added this filter has also added that route
-            lack = respell("this server would ignore --groups: upgrade it")
-            await self._remote.lacking(lack).send("GET", "/nacos/v3/admin/core/storage")
-        return {"robotSecret" if name == "robot_secret" else name: each for name, each in settings.items()}
+
+def _encode(settings: WebhookSettings) -> dict[str, object]:
+    if unknown := settings.keys() - WebhookSettings.__optional_keys__:
+        raise TypeError(f"unknown argument {min(unknown)}")
+    return {"robotSecret" if name == "robot_secret" else name: each for name, each in settings.items()}
 
 
 class BlockingWebhooks(FoundPart[Webhooks]):

@@ -14,10 +14,10 @@ import msgspec
 from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unreachable
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY
-from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, GrpcResponse, Session
+from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Session
 from nacos_core.common.names import KEEP_BASE_HEADER
 from nacos_core.domain.config.reports import ABILITY
-from nacos_core.errors import CasMismatch, OutcomeUnknown
+from nacos_core.errors import CasMismatch
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.remote import Remote
@@ -120,12 +120,7 @@ class Fallback:
         self, send: _Send, fields: object, response_type: type[Response]
     ) -> Response:
         admin = (self._remote or self._session.remote).admin
-        try:
-            return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
-        except ServerRefused as error:
-            if OUTCOME_UNKNOWN in str(error):
-                raise OutcomeUnknown(str(error)) from None
-            raise
+        return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
 
 
 class FallbackSession(Session):

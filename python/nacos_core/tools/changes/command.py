@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
@@ -88,8 +87,6 @@ def list_changes(
 @_of_one
 def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
     """Show a change with its items, its difference or evidence, and whether it can be taken back."""
-    from nacos_core.results.changes import ChangeDifferences
-
     found = client.changes.get(id)
     change, id = found.change, found.change.change_id
     lines = {
@@ -108,9 +105,7 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         review.print_difference(out, shown, list(lines.items()))
         return
 
-    difference = ChangeDifferences([], [])
-    with suppress(nacos_core.NotSupported):  # servers up to 0.4.0 have only those of requests
-        difference = client.changes.diff(id)
+    difference = client.changes.diff(id)
     lines["undo"] = found.obstacle.text if found.obstacle else f"nacos-core changes undo {id}"
     out.result(out.merge(found, difference=difference))
     review.print_named(out, lines.items())
@@ -129,7 +124,6 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
 @_of_one
 def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, yes: bool, terms: Terms) -> None:
     """Take a change back as a whole, or abort its rollout."""
-    # The server gets the id as it was typed, so that it can refuse a number that could mean two changes.
     if not dry_run and should_ask(out, yes):
         _confirm_undo(out, client, id, terms)
     change = client.changes.get(id).change
@@ -158,7 +152,7 @@ def _confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -
         _print_items(screen, change)
         try:
             print_reversed(screen, client.changes.diff(change.change_id).changes)
-        except (nacos_core.NotSupported, nacos_core.AccessDenied) as error:
+        except nacos_core.AccessDenied as error:
             out.note(f"cannot show the difference: {error}")
     require_consent(out, f"{'Abort' if change.is_open else 'Take back'} {change.change_id}?")
 

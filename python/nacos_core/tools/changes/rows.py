@@ -44,7 +44,7 @@ def describe_change(change: ChangeRow) -> str:
         text = f"{change.kind}, {text}"
     if change.state != "done":
         text = f"{describe_state(change)}: {names}"
-    links = {"takes back": change.undoes_id or change.undoes, "taken back by": change.undone_by_id or change.undone_by}
+    links = {"takes back": change.undoes_id, "taken back by": change.undone_by_id}
     return text + "".join(f" ({words} {id})" for words, id in links.items() if id)
 
 

@@ -30,7 +30,7 @@ def list_members(out: Printer, client: BlockingClient) -> None:
     found = client.cluster.status()
     out.result(found)
     _print_members(out, found)
-    if (upgrade := found.upgrade) and not upgrade.is_finished:
+    if not (upgrade := found.upgrade).is_finished:
         older = ", ".join(upgrade.older_members)
         step = f"upgrade and start {older}, then run" if older else "all members have that version, so you can run"
         out.text(

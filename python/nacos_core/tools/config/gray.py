@@ -34,7 +34,7 @@ def list_releases(out: Printer, client: BlockingClient, data_id: str, group: str
     rows = [(it.gray_name, it.kind, it.rule, it.priority, version.md5, format_time(it.time)) for it, version in pairs]
     out.table(("RELEASE", "KIND", "RULE", "PRIORITY", "MD5", "WHEN"), rows)
     for each in found:
-        if each.formal_change and each.formal_change.time and not out.is_json:
+        if each.formal_change and not out.is_json:
             out.note(describe_formal_change(each))
 
 

@@ -38,7 +38,7 @@ def save_origin(text: Path, origin: Origin) -> None:
 
 
 def load_origin(text: Path) -> Origin | None:
-    """Return the origin of a text; None if it was copied without it, or was kept by 0.5.0."""
+    """Return the origin of a text; None if it was copied without it."""
     record = find_record(text)
     try:
         return msgspec.json.decode(record.read_bytes(), type=Origin)

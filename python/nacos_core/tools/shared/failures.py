@@ -39,7 +39,7 @@ def run_reporting_errors(
         out.note("an argument is not UTF-8")
         return USAGE
     except (NacosCoreError, OSError) as error:
-        text = _explain(error, options if out.command.startswith(("config", "rollout", "namespace")) else {})
+        text = _explain(error, options if out.command.startswith(("config", "namespace")) else {})
         if out.is_for_person and str(id := options.get("id")).startswith("change-"):
             text = re.sub(r"(?<!-)request \d+", lambda _: str(id), text, count=1)  # servers name it by its older id
         out.note(text)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
+from nacos_core import connect
 from nacos_core.client.http.api import AdminApi
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
@@ -61,7 +62,7 @@ class Folder:
 
     def undo(self, *arguments: str) -> int:
         """Take the latest change back."""
-        with nacos_core.connect(self.url) as client:
+        with connect(self.url) as client:
             id = next(iter(client.changes.list())).change_id
         code = changes.main(["undo", id, *arguments, "--server", self.url, "--timeout", "60"])
         self.output, self.errors = self._capsys.readouterr()

@@ -84,7 +84,8 @@ def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
             assert all(applications.stdout.readline() for _ in range(4))
             assert run("config", "set", "app.properties", "pool=20", "--steps", "50", "--pause", "5") == 0
             wait_until(lambda: find()["step"] > 0, PATIENCE_S, lambda: str(find()))
-            assert run("changes", "pause", id := find()["changeId"]) == 0
+            id = find()["changeId"]
+            assert run("changes", "pause", id) == 0
             assert backup.main([str(tmp_path / "backup"), "--server", node.address]) == 0
             node.kill()
             node.data.rename(tmp_path / "lost")

@@ -143,7 +143,7 @@ class Run:
             remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
             raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
         applied = decode(answer, ApplySummary)
-        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}")
+        return self._remote.conclude(applied, applied.change_id)
 
     async def _compare(self, server: AnyServer) -> tuple[SeedFolder, Plan]:
         if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:

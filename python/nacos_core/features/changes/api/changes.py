@@ -1,14 +1,12 @@
 """Endpoints that list changes, show one, and take one back (docs/reference/changes.md)."""
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from functools import cache, partial
 from typing import Final
 
 import trio
 
 from nacos_core import limits
-from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
@@ -248,7 +246,9 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     await context.writes.confirm()  # another member may have answered the change
     index = await read_index(call)
     if asked.id.isdecimal():
-        await _refuse_ambiguous(call, index, asked.id)
+        raise RequestError(
+            400, VALIDATION, f"{asked.id} is no id of a change: give the whole id, as in change-{asked.id}"
+        )
     change = (await _find(call, index, asked.id))[1].change
     message = read_message(asked.message or read_terms(request).get("changeMessage"))
     undoing = Undoing(call, change, author_of(context, request, asked.author), message)
@@ -260,15 +260,6 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     name = await undoing.make(plan)
     made = (await read_index(call)).find(name)
     return NewChange(name, name) if made is None else NewChange(made.id, made.record.released_id)
-
-
-async def _refuse_ambiguous(call: Call, index: Index, number: str) -> None:
-    meanings = {}
-    for name in list_readings(number):
-        with suppress(RequestError, Denied):
-            meanings[name] = (await _find(call, index, name))[0].change_id
-    if doubt := explain_doubt(number, meanings):
-        raise RequestError(400, VALIDATION, doubt)
 
 
 async def _find(call: Call, index: Index, id: str) -> tuple[ChangeRow, RowBuilder]:
