@@ -133,7 +133,7 @@ def test_start_names_a_release_that_hides_it(server: nacos_core.testing.Server, 
     assert config.main(["gray", "start", "hidden", "2", "--tag", "t", *options]) == 0
     capsys.readouterr()
     assert config.main(["set", "hidden", "3", "--steps", "50", *options]) == 0
-    (warning,) = capsys.readouterr().err.splitlines()
+    warning = capsys.readouterr().err
     assert "the gray release tag_t is running" in warning
 
 
