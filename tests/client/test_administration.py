@@ -71,7 +71,7 @@ def test_lists_read_a_page_when_they_need_it(client, monkeypatch):
     assert sorted(each.data_id for each in (first, *configs)) == [f"c{number}" for number in range(5)]
     assert progress == [(2, 5), (4, 5), (5, 5)]
     assert len({each.id for each in client.config.history("c0", page_size=2)}) == 6
-    assert len({each.id for each in client.changes.list(page_size=3)}) == 10
+    assert len({each.change_id for each in client.changes.list(page_size=3)}) == 10
 
 
 def test_every_write_takes_a_time_and_refuses_a_misspelled_term(client, tmp_path):

@@ -232,13 +232,10 @@ def test_any_result_of_a_change_names_it(client):
         changes.undo(next(client.config.list()))
 
 
-@pytest.mark.parametrize("terms", [{"steps": [50]}, {"at": tomorrow()}], ids=["rollout", "request"])
-def test_undo_refuses_a_number_that_could_mean_two_changes(server, client, terms):
-    first, second = client.config.set("a", "1"), client.config.set("b", "1")
-    later = client.config.set("a", "2", **terms)
-    with pytest.raises(nacos_core.ServerRefused, match=f"{first.id} or {later.id}"):
-        client.changes.undo(client.changes.status(later).id)
-    answer = httpx.post(f"http://{server.address}/nacos/v3/admin/change/undo", data={"id": "01"})
-    assert (answer.status_code, f"{first.id} or {later.id}" in answer.text) == (400, True)
-    client.changes.undo(second.id.removeprefix("change-"))
-    assert [each.data_id for each in client.config.list()] == ["a"]
+def test_undo_refuses_a_bare_number(server, client):
+    number = client.config.set("a", "1").id.removeprefix("change-")
+    with pytest.raises(nacos_core.SettingsError, match=f"give the whole id, as in change-{number}"):
+        client.changes.undo(number)
+    answer = httpx.post(f"http://{server.address}/nacos/v3/admin/change/undo", data={"id": number})
+    assert (answer.status_code, "give the whole id" in answer.text) == (400, True)
+    assert client.config.get("a").content == "1"

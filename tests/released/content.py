@@ -233,6 +233,13 @@ def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
     compare: Callable[[Any, Any, str], list[str]] = differences
     if where == "/applies":
         recorded = [{name: each[name] for name in APPLY_FIELDS} for each in recorded]
+    if isinstance(recorded, dict) and "undoneBy" in recorded:  # a change, whose second ids are no longer shown
+        kept = {key: value for key, value in recorded.items() if key not in ("id", "number", "undoes", "undoneBy")}
+        recorded = {
+            "changeId": recorded["id"],
+            "undoesId": recorded["undoes"],
+            "undoneById": recorded["undoneBy"],
+        } | kept
     if isinstance(recorded, dict) and isinstance(found, dict):
         return [
             each

@@ -45,7 +45,7 @@ def write(port: int, command: str) -> None:
     content_0_2.write(port, command)
 
     done(set_value(user, "host", "db2", **STAGE, changeMessage="moved"))
-    done(undo(user, find_change(user, "import", **STAGE)["id"]))
+    done(undo(user, find_change(user, "import", **STAGE)["changeId"]))
     done(user.ask("DELETE", INSTANCE, **ADDRESS | STAGE, ephemeral="false"))
     done(user.ask("POST", INSTANCE, **ADDRESS | STAGE | {"serviceName": "stock"}, metadata='{"zone":"a"}'))
     user.do("POST", f"{AUTH}/permission", role="writer", resource="stage:*:value/*", action="u")

@@ -37,7 +37,7 @@ def write(port: int, command: str) -> None:
 
     run("naming", "nearest", "orders", "--off")
     run("value", "set", "host", "db 2", "--steps", "10,100", "--pause", "1h")
-    subprocess.run([command, "changes", "pause", list_changes(user, **SALE)[0]["id"], *login], check=True)
+    subprocess.run([command, "changes", "pause", list_changes(user, **SALE)[0]["changeId"], *login], check=True)
 
 
 def read(port: int) -> dict[str, Any]:

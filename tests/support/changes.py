@@ -37,6 +37,11 @@ def show_change(user: User, id: str) -> Any:
     return user.do("GET", CHANGE, id=id)
 
 
+def find_id(user: User, name: str) -> str:
+    """Return the id of the change that an event, a request, a rollout or an apply belongs to."""
+    return str(show_change(user, name)["change"]["changeId"])
+
+
 def undo(user: User, id: str, **fields: Any) -> HttpAnswer:
     return user.ask("POST", f"{CHANGE}/undo", id=id, **fields)
 

@@ -1,6 +1,6 @@
 """Gives the fields of results the names and types that arguments have.
 
-The fields themselves keep those of the protocol, because answers and released programs use them. The manual shows only
+The fields themselves keep those of the protocol, because answers use them. The manual shows only
 the alias.
 """
 

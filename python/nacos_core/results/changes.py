@@ -86,12 +86,8 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """A change, as far as the user may view its items."""
 
     change_id: str
-    """The id to show, such as `change-812`."""
-    id: str
-    """Its id in 0.3.0, which stays valid."""
+    """Its id, such as `change-812`."""
     kind: Kind
-    number: int
-    """Id of its request, rollout, apply or first event."""
     state: State
     is_open: bool
     """It is a pending request or an active rollout."""
@@ -114,9 +110,6 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """It was made without the review that its namespace demands."""
     undoes_id: str | None
     undone_by_id: str | None
-    undoes: str | None
-    undone_by: str | None
-    """These two have the form of `id`."""
     namespaces: list[str]
     items: list[ChangedItem]
     """The first ones."""
@@ -191,8 +184,6 @@ class NewChange(msgspec.Struct, rename="camel", omit_defaults=True):
     """The change that has taken another one back. For an active rollout it is that rollout. Null after a dry run."""
 
     change_id: str | None
-    id: str | None
-    """Its id in 0.3.0, which stays valid."""
     meetings: list[Meeting] = []
     """After a dry run: the open changes that the undo meets."""
 

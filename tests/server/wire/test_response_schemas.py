@@ -15,7 +15,7 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.reviews import Team
-from support.wire.client import HttpAnswer, ask_http, call_http
+from support.wire.client import HttpAnswer, ask_http
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -107,10 +107,6 @@ def test_response_has_the_described_schema(node: NodeThread, event_id: str, meth
     values |= {"id": f"event-{event_id}"} if path.endswith(("/admin/change", "/console/change")) else {}
     if path.endswith("/change/list"):
         values = {"clients": "true"}
-    if path.endswith("/cs/apply"):
-        changes = json.dumps({"publish": [{"dataId": path.split("/")[3], "revision": "", "content": "1"}]}).encode()
-        applied = call_http(node.port, "POST", path, form=changes, headers={"Content-Type": "application/json"})
-        values["id"] = applied.json["data"]["id"]
     query = {name: values[name] for name in api.parameters(method, path) if name in values}
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     answer = ask_http(connection, method, re.sub(r"\{(\w+)\}", lambda name: values[name[1]], path), query)

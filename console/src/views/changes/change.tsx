@@ -44,7 +44,7 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
   const unknown = change.namespaces.find((id) => !session.value?.namespaces.some((each) => each.namespace === id));
   useEffect(() => void (unknown && setQuery({ namespace: unknown })), []);
   const losses = useLosses([change])(change);
-  const isInEffect = change.state === "done" && !change.undoneBy;
+  const isInEffect = change.state === "done" && !change.undoneById;
   // The history has the differences of configurations. Only a request has those of its values and resources.
   const requestId = change.items.some((each) => each.type !== "config") ? change.requestId : null;
   return (

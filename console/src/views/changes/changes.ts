@@ -61,8 +61,8 @@ export function keyOfItem({ namespaceId, groupName, name }: Item): ConfigKey {
   return { namespaceId, groupName, dataId: name };
 }
 
-export function kindOf({ kind, undoes }: Change): string {
-  return t(undoes ? "undo" : KINDS[kind]);
+export function kindOf({ kind, undoesId }: Change): string {
+  return t(undoesId ? "undo" : KINDS[kind]);
 }
 
 export function namesOf({ items: [first], itemsCount }: Change): string {

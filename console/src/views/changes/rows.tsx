@@ -16,7 +16,7 @@ export function ChangeRows({ changes }: { changes: readonly Change[] }) {
   return (
     <ol class="change-rows">
       {changes.map((each) => (
-        <li key={each.id}>
+        <li key={each.changeId}>
           <span class="change-tags what">
             <a href={hrefOf(each)}>{namesOf(each)}</a>
             <State change={each} />

@@ -18,8 +18,8 @@ const STATES = {
 } as const;
 
 /** A change that is simply in effect has no tag. */
-export function State({ change: { state, percent, undoneBy, dueTime, isStale } }: { change: Change }) {
-  if (undoneBy) return <span class="tag warn">{t("takenBack")}</span>;
+export function State({ change: { state, percent, undoneById, dueTime, isStale } }: { change: Change }) {
+  if (undoneById) return <span class="tag warn">{t("takenBack")}</span>;
   if (state === "done") return null;
   const [text, tone] = STATES[state];
   return (

@@ -58,7 +58,7 @@ export function Trouble({ name }: { name: ConfigKey }) {
       {changes.length > 0 && (
         <div class="notice trouble">
           {changes.map((each) => (
-            <ChangeLine key={each.id} change={each} label={t("unfinished")} />
+            <ChangeLine key={each.changeId} change={each} label={t("unfinished")} />
           ))}
         </div>
       )}
@@ -95,7 +95,7 @@ async function loadTroubles(namespaceId: string, signal: AbortSignal): Promise<T
   ]);
   const isCut = (each: Change) => each.items.length < each.itemsCount || each.filled.length < each.filledCount;
   const completed = open.changes.filter(isCut).slice(0, COMPLETED_COUNT_MAX);
-  const complete = async (each: Change) => (completed.includes(each) ? (await api.get(CHANGE, { id: each.id }, signal)).change : each);
+  const complete = async (each: Change) => (completed.includes(each) ? (await api.get(CHANGE, { id: each.changeId }, signal)).change : each);
   const all = await Promise.all(open.changes.map(complete));
   const changes = new Map<string, Change[]>();
   for (const change of all) {
@@ -128,7 +128,7 @@ export function TroubleTags({ name, of }: { name: ConfigKey; of: Troubles }) {
         </a>
       )}
       {of.changes.get(keyText(name))?.map((each) => (
-        <a key={each.id} href={hrefOf(each)} title={each.changeId}>
+        <a key={each.changeId} href={hrefOf(each)} title={each.changeId}>
           <State change={each} />
         </a>
       ))}

@@ -57,7 +57,7 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
           {keyed.map((each, number) => (
             <ChangedKeys key={number} of={each} hasName />
           ))}
-          {change.kind === "apply" && !change.undoes && <p class="muted">{t("fromGit")}</p>}
+          {change.kind === "apply" && !change.undoesId && <p class="muted">{t("fromGit")}</p>}
         </PublishDialog>
       )}
     </>

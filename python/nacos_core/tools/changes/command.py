@@ -131,7 +131,7 @@ def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, yes: bool
     done, id = settle(out, client, undone), change.change_id
     if dry_run:
         _print_items(out, change)
-        out.result({"id": None, "changeId": None, "change": change}, f"{id} can be taken back. Nothing was changed.")
+        out.result({"changeId": None, "change": change}, f"{id} can be taken back. Nothing was changed.")
     elif undone.state == "unchanged":
         out.result(done, f"All is as it was before {id}. Nothing was changed.")
     elif done.change_id == id:

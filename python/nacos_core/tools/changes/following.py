@@ -77,12 +77,10 @@ def report_write(
 
 
 def report_submitted(out: Printer, change: Change[object], *details: object) -> None:
-    """Print a change that waits for a review or a time. Scripts read the number of its request, and people its id."""
+    """Print a change that waits for a review or a time."""
     request = {"id": change.request_id, "state": change.state, "changeId": change.id}
-    note = change.note.replace(f"request {change.request_id}", change.id, 1) if out.is_for_person else change.note
+    note = change.note.replace(f"request {change.request_id}", change.id, 1)
     out.result(out.merge(*details, request=request | ({"meetings": change.meetings} if change.meetings else {})), note)
-    if not out.is_for_person:
-        out.hint(f"id: {change.id}")
 
 
 class Reporter:

@@ -39,7 +39,7 @@ def list_configs(out: Printer, client: BlockingClient, data_id: str, **filters: 
     with out.progress("listed", above=_LONG_COUNT) as bar:
         found = list(client.config.list(data_id, progress=bar, **filters))
     pattern = filters["content"]
-    # A pipe gets the released table. JSON often ends in logs, so it has only lines that the server has masked.
+    # A pipe gets only the table. JSON often ends in logs, so it has only lines that the server has masked.
     has_lines = bool(pattern.strip("*")) and (out.is_for_person or (out.is_json and client.places.is_own_server()))
     lines = _load_lines(out, client, found, pattern) if has_lines else {}
     out.result([out.merge(each, lines=lines.get(each)) for each in found] if has_lines else found)

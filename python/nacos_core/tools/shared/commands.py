@@ -1,4 +1,4 @@
-"""Commands and groups on click, with the released spellings, errors of two lines, and exit codes.
+"""Commands and groups on click, with errors of two lines, and exit codes.
 
 A command is a function that takes a ``Printer`` and its options. It returns its exit code, or None for a success.
 """

@@ -40,8 +40,10 @@ def run_reporting_errors(
         return USAGE
     except (NacosCoreError, OSError) as error:
         text = _explain(error, options if out.command.startswith(("config", "namespace")) else {})
-        if out.is_for_person and str(id := options.get("id")).startswith("change-"):
-            text = re.sub(r"(?<!-)request \d+", lambda _: str(id), text, count=1)  # servers name it by its older id
+        if str(id := options.get("id")).startswith("change-"):
+            text = re.sub(
+                r"(?<!-)request \d+", lambda _: str(id), text, count=1
+            )  # servers name it by the number of its request
         out.note(text)
         return (
             UNREACHABLE if isinstance(error, Unreachable) else UNKNOWN if isinstance(error, OutcomeUnknown) else REFUSED

@@ -94,7 +94,7 @@ def filled(text: str) -> str:
 
 
 def numeral(meaning: str) -> Callable[[str], str]:
-    """Return a reader for the id of a change, or an older one that consists of digits."""
+    """Return a reader for the id of a change, or the number of an event."""
 
     def read(text: str) -> str:
         if not re.fullmatch(r"([a-z]+-)?\d+", text):

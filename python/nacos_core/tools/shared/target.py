@@ -17,7 +17,7 @@ from nacos_core.tools import TOOLS
 
 _COMMAND: Final = re.compile(
     r"(?<=`)nacos-core [^`]+(?=`)"
-    # Released outputs have these without backticks.
+    # These stand without backticks.
     r"|nacos-core changes (show|undo) [a-z]+-\d+"
     r"|nacos-core value set \S+ --secret --namespace [\w-]+"
     r"|^nacos-core (role|permission|user|token) .+"
@@ -33,7 +33,7 @@ class Target(NamedTuple):
 
     options: Mapping[str, str] = {}
     inherited: Mapping[str, str] = {}
-    """Those that variables have set. A script keeps its variables, and its released output lacks these options."""
+    """Those that variables have set. A script keeps its variables, so it does not need them."""
 
     def complete(self, text: str, *, is_for_person: bool) -> str:
         """Return a text whose commands have those of the options that they take."""

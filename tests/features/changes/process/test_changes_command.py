@@ -52,7 +52,7 @@ def test_list_names_each_change_with_its_author_and_reason(team):
         ],
         ["nacos", "prod", "created a.yaml"],
     ]
-    assert [each["id"] for each in bob.run("changes", "--user", "ann", "--name", "b", "--json").json()] == ["request-1"]
+    assert [it["requestId"] for it in bob.run("changes", "--user", "ann", "--name", "b", "--json").json()] == [1]
     assert bob.run("changes", "--until", "2020-01-01", "--json").json() == []
     limited = bob.run("changes", "list", "--limit", 2, "--json")
     assert (len(limited.json()), "more than these 2" in limited.err) == (2, True)
@@ -69,7 +69,7 @@ def test_person_on_call_overrides_the_protection_to_undo(team):
     assert f"undo: nacos-core changes undo {id}" in shown
     assert bob.ok("changes", "show", f"event-{event}") == bob.ok("changes", "show", id) == shown
     assert "is protected" in bob.refused("changes", "undo", "request-1")
-    assert "request 2 waits" in bob.ok("changes", "undo", "request-1", "--review", "no threads")
+    assert " waits for a second person" in bob.ok("changes", "undo", "request-1", "--review", "no threads")
     assert "open: a.yaml and 1 more" in bob.ok("changes", "--open")
     assert "the right 'o'" in bob.refused("changes", "undo", "request-1", "--override", "incident")
     log_in(team, "nacos").ok("permission", "add", "role-bob", "prod:*:*", "o")

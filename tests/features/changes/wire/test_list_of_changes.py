@@ -17,6 +17,7 @@ from support.changes import (
     INSTANCE,
     apply_contents,
     find_change,
+    find_id,
     import_configs,
     list_changes,
     show_change,
@@ -83,11 +84,11 @@ def test_each_action_is_one_row_without_secrets(story):
         "weight": [None, 3.0],
         "metadataKeys": ["token"],
     }
-    assert "s3cret" not in str([show_change(story.admin, each["id"]) for each in rows])
+    assert "s3cret" not in str([show_change(story.admin, each["changeId"]) for each in rows])
     for row in rows:
         for item in row["items"]:
             if item["eventId"]:
-                assert show_change(story.ann, f"event-{item['eventId']}")["change"]["id"] == row["id"]
+                assert show_change(story.ann, f"event-{item['eventId']}")["change"]["changeId"] == row["changeId"]
 
 
 def test_filters_select_whole_rows(story):
@@ -119,7 +120,7 @@ def test_scan_skips_the_events_of_a_large_import(admin, monkeypatch):
     done(import_configs(admin, {f"n{number}": "1" for number in range(150)}))
     monkeypatch.setattr(endpoints, "SCANS_COUNT_MAX", 5)
     page = admin.do("GET", f"{CHANGE}/list", kind="config")
-    assert ([each["id"] for each in page["changes"]], page["next"]) == (["event-1"], None)
+    assert ([each["changeId"] for each in page["changes"]], page["next"]) == (["change-1"], None)
 
 
 def test_publications_between_the_parts_of_an_import_stay_their_own(team, monkeypatch):
@@ -136,7 +137,9 @@ def test_publications_between_the_parts_of_an_import_stay_their_own(team, monkey
         patch.setattr(Writes, "apply_all", interleave)
         done(import_configs(team.ann, THREE))
     assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["z", "y", "x"]
-    assert [each["id"] for each in list_changes(team.ann, kind="config")] == [f"event-{id}" for id in (8, 6, 4, 1)]
+    assert [each["changeId"] for each in list_changes(team.ann, kind="config")] == [
+        f"change-{id}" for id in (8, 6, 4, 1)
+    ]
 
 
 def test_user_sees_only_the_items_that_it_may_view(story):
@@ -144,7 +147,7 @@ def test_user_sees_only_the_items_that_it_may_view(story):
     story.accounts.permit("some", "prod:G:config/x", "v")
     assert summarize(some) == [("removal", "bob", 1), ("import", "ann", 1)]
     assert summarize(some, name="y") == []
-    details = show_change(some, find_change(some, "removal")["id"])
+    details = show_change(some, find_change(some, "removal")["changeId"])
     assert (details["obstacle"]["code"], details["change"]["clients"]) == ("denied", None)
     hidden, absent = (some.ask("GET", CHANGE, id=id) for id in ("apply-1", "apply-9"))
     assert (hidden.status, absent.status) == (403, 403)
@@ -167,7 +170,7 @@ def test_request_is_one_row_from_its_draft_to_its_approval(team, server):
     server.advance(seconds=60)
     done(bob.approve(id, revision))
     row, *others = list_changes(bob)
-    assert (row["id"], row["state"], row["reviewer"], row["createdCount"]) == (f"request-{id}", "done", "bob", 3)
+    assert (row["requestId"], row["state"], row["reviewer"], row["createdCount"]) == (id, "done", "bob", 3)
     assert [each["kind"] for each in others] == ["config", "config"]
     assert all(each["eventId"] for each in row["items"])
 
@@ -179,7 +182,9 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
     server.advance(seconds=1)
     done(team.ann.publish("threads: 3\n", changeMessage=f"more threads (request {id}, approved by bob)"))
     assert summarize(team.bob)[:2] == [("config", "ann", 1), ("request", "ann", 1)]
-    assert find_change(team.bob, "request")["items"][0]["eventId"] == list_changes(team.bob)[0]["number"] - 1
+    assert (
+        find_change(team.bob, "request")["items"][0]["eventId"] == list_changes(team.bob)[0]["items"][0]["eventId"] - 1
+    )
 
 
 def test_events_are_single_changes_once_their_record_is_gone(admin, server, monkeypatch):
@@ -200,12 +205,12 @@ def test_only_current_changes_have_clients(admin, server):
         listened = {"tenant": "prod", "group": "G", "dataId": "a.yaml", "md5": "0" * 32}
         body = {"listen": True, "configListenContexts": [listened]}
         connection.call("ConfigBatchListenRequest", body, {"accessToken": admin.token})
-        counts = {each["id"]: each["clients"] for each in list_changes(admin, clients="true")}
+        counts = {each["changeId"]: each["clients"] for each in list_changes(admin, clients="true")}
     assert {id: each and each["count"] for id, each in counts.items()} == {
-        "apply-2": 1,
-        "event-3": None,
-        "apply-1": None,
-        "event-1": None,
+        find_id(admin, "apply-2"): 1,
+        find_id(admin, "event-3"): None,
+        find_id(admin, "apply-1"): None,
+        find_id(admin, "event-1"): None,
     }
     assert counts["apply-2"]["behindCount"] == 1
 

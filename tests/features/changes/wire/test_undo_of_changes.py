@@ -17,6 +17,7 @@ from support.changes import (
     INSTANCE,
     apply_contents,
     find_change,
+    find_id,
     import_configs,
     list_changes,
     read_instances,
@@ -48,15 +49,15 @@ def test_import_is_taken_back_and_then_made_again(team):
     ann = team.ann
     done(import_configs(ann, NEW))
     assert show_change(ann, "bulk-1")["obstacle"] is None
-    assert done(undo(team.bob, "bulk-1", changeMessage="wrong archive"))["id"] == "apply-1"
+    assert done(undo(team.bob, "bulk-1", changeMessage="wrong archive"))["changeId"] == find_id(ann, "apply-1")
     assert read_both(ann) == (OLD, None)
     row = find_change(ann, "apply")
-    assert (row["user"], row["message"], row["undoes"]) == ("bob", "wrong archive", "bulk-1")
-    assert (find_change(ann, "import")["undoneBy"], find_obstacle(ann, "bulk-1")) == ("apply-1", "undone")
+    assert (row["user"], row["message"], row["undoesId"]) == ("bob", "wrong archive", find_id(ann, "bulk-1"))
+    assert (find_change(ann, "import")["undoneById"], find_obstacle(ann, "bulk-1")) == (row["changeId"], "undone")
     assert team.audited("config.undo") == [("bob", "namespace prod", "2 changed, takes back bulk-1: wrong archive")]
     assert [each[:2] for each in team.audited("config.remove")] == [("bob", "prod:G:config/b")]
     done(undo(ann, "apply-1"))
-    assert (read_both(ann), find_change(ann, "import")["undoneBy"]) == (tuple(NEW.values()), None)
+    assert (read_both(ann), find_change(ann, "import")["undoneById"]) == (tuple(NEW.values()), None)
 
 
 def test_later_change_of_one_item_refuses_the_whole_undo(admin):
@@ -67,7 +68,7 @@ def test_later_change_of_one_item_refuses_the_whole_undo(admin):
     assert read_both(admin) == (NEW["a.yaml"], "fixed")
     fix = list_changes(admin)[0]["changeId"]
     done(undo(admin, fix))
-    assert show_change(admin, fix)["change"]["undoneBy"] == "apply-1"
+    assert show_change(admin, fix)["change"]["undoneById"] == find_id(admin, "apply-1")
     done(undo(admin, "bulk-1"))
     assert read_both(admin) == (OLD, None)
 
@@ -104,8 +105,9 @@ def test_approved_request_is_taken_back_by_one_request(team):
     assert read_both(ann) == tuple(NEW.values())
     done(bob.approve(back))
     assert (read_both(ann), ann.do("GET", CONFIG, **KEY | {"dataId": "c"})["desc"]) == ((OLD, None), "old")
-    rows = {each["id"]: (each["undoes"], each["undoneBy"]) for each in list_changes(ann, user="ann")}
-    assert rows == {f"request-{back}": (f"request-{id}", None), f"request-{id}": (None, f"request-{back}")}
+    rows = {each["changeId"]: (each["undoesId"], each["undoneById"]) for each in list_changes(ann, user="ann")}
+    first, second = find_id(ann, f"request-{id}"), find_id(ann, f"request-{back}")
+    assert rows == {second: (first, None), first: (None, second)}
 
 
 def test_request_that_changed_only_an_attribute_is_taken_back(team):
@@ -121,7 +123,7 @@ def test_approved_value_is_taken_back_with_its_users(team):
     team.protect()
     id = id_of(set_value(team.ann, "host", "db2", **OPEN))
     done(team.bob.approve(id))
-    assert (served(team.ann), show_change(team.ann, "apply-2")["change"]["id"]) == ("host: db2", f"request-{id}")
+    assert (served(team.ann), show_change(team.ann, "apply-2")["change"]["requestId"]) == ("host: db2", id)
     done(team.bob.approve(id_of(undo(team.ann, f"request-{id}", **OPEN))))
     assert served(team.ann) == "host: db1"
 
@@ -134,9 +136,9 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
     fields = KEY | OPEN | {"content": "threads: 9\n", "steps": "100", "pauseSeconds": 1}
     done(bob.approve(id_of(ann.ask("POST", ROLLOUT, **fields))))
     (row,) = list_changes(bob, user="ann")
-    assert (row["id"], row["isOpen"], row["reviewer"]) == ("rollout-1", True, "bob")
+    assert (row["rolloutId"], row["isOpen"], row["reviewer"]) == (1, True, "bob")
     assert "needs no review" in refusal(undo(bob, "rollout-1", **OPEN))
-    assert done(undo(bob, "request-1"))["id"] == "rollout-1"
+    assert done(undo(bob, "request-1"))["changeId"] == row["changeId"]
     assert (find_change(bob, "rollout")["state"], find_obstacle(bob, "rollout-1")) == ("aborted", "no-effect")
 
     server.advance(seconds=1)
@@ -150,7 +152,7 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
         return state == "done"
 
     wait_until(has_finished)
-    assert [each["id"] for each in list_changes(bob)] == ["rollout-2", "rollout-1", "event-1"]
+    assert [each["rolloutId"] for each in list_changes(bob)] == [2, 1, None]
     status = bob.do("GET", f"{ROLLOUT}/list", **KEY)[0]
     assert show_change(bob, "rollout-2")["evidence"] == status["evidence"]["summary"] != ""
     done(bob.approve(id_of(undo(ann, "rollout-2", **OPEN))))
@@ -159,7 +161,7 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
 
 def test_changes_of_a_gray_release_are_taken_back(admin):
     done(admin.publish("gray", grayPercent=10))
-    stopped = done(undo(admin, "event-2"))["id"]
+    stopped = done(undo(admin, "event-2"))["changeId"]
     assert admin.do("GET", f"{CONFIG}/gray/list", **KEY) == []
     assert find_obstacle(admin, "event-2") == "undone"
     done(undo(admin, stopped))
@@ -192,7 +194,7 @@ def test_changes_of_an_instance_are_taken_back_in_reverse_order(team, ephemeral)
     done(ann.ask("PUT", f"{INSTANCE}/metadata/batch", namespaceId="prod", serviceName="orders", metadata="zone=b"))
     assert find_obstacle(ann, "instance-1") == "changed"
     assert find_obstacle(team.add("reader", all="r"), "instance-2") == "denied"
-    assert done(undo(team.bob, "instance-2"))["id"] == "instance-3"
+    assert done(undo(team.bob, "instance-2"))["changeId"] == find_id(ann, "instance-3")
     assert read_instances(ann) == [(False, 2.0, {"zone": "a"})]
     done(undo(ann, "instance-1"))
     done(ann.ask("POST", INSTANCE, **ADDRESS, ephemeral=ephemeral, weight=7))
@@ -247,7 +249,7 @@ def test_records_of_instances_are_limited(admin, monkeypatch):
         done(admin.ask("POST", INSTANCE, **ADDRESS | {"port": port}))
         done(admin.ask("PUT", INSTANCE, **ADDRESS | {"port": port}, weight=5))
     done(admin.ask("PUT", f"{INSTANCE}/metadata/batch", namespaceId="prod", serviceName="orders", metadata="a=b"))
-    assert [each["id"] for each in list_changes(admin, kind="instance")] == ["instance-3"]
+    assert find_change(admin, "instance")["changeId"] == find_id(admin, "instance-3")
     assert find_obstacle(admin, "instance-3") == "too-large"
 
 

@@ -63,7 +63,7 @@ def test_obstacles_of_values_are_known_beforehand(team):
     done(team.ann.ask("DELETE", CONFIG, **KEY))
     removal = list_changes(admin)[0]["changeId"]
     assert_refused_beforehand(team.ann, removal, "denied", "needs the right 'u'")
-    assert done(undo(admin, created, dryRun="true")) == {"changeId": None, "id": None}
+    assert done(undo(admin, created, dryRun="true")) == {"changeId": None}
     done(undo(admin, created))
     assert_refused_beforehand(admin, removal, "refused", "refers to a missing value")
 

@@ -18,7 +18,6 @@ from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
 from nacos_core.tools import namespace
 from nacos_core.tools.changes import command as changes
-from nacos_core.tools.changes import review
 from nacos_core.tools.config import command as config
 from nacos_core.tools.config import folders as config_apply
 from nacos_core.tools.shared import exit_codes
@@ -509,5 +508,5 @@ def test_pipeline_plans_and_applies_with_its_rights(
     assert (folder.run("apply", *login), "--review" in folder.errors) == (1, True)
     assert folder.run("apply", "--review", "both", *login) == 0
     assert folder.run("plan", "--exit-code", *login) == 5
-    assert review.main(["approve", "1", "--revision", "1", "--server", folder.url, *admin]) == 0
+    assert changes.main(["approve", "request-1", "--revision", "1", "--server", folder.url, *admin]) == 0
     assert folder.run("plan", "--exit-code", *login) == 0

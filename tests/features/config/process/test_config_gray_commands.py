@@ -115,7 +115,7 @@ def test_import_that_overwrites_names_the_running_releases(commands: Commands, t
 def test_undo_names_the_releases_of_its_configurations(commands: Commands, tmp_path: Path) -> None:
     (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
     (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("v: 3")
-    id = json.loads(commands.run("apply", str(tmp_path), "--json")[1])["changeId"]
+    id = json.loads(commands.run("apply", str(tmp_path), "--force", "--json")[1])["changeId"]
     commands.succeed("set", "other.yaml", "v: 1")
     for data_id in ("a.yaml", "other.yaml"):
         commands.succeed("gray", "start", data_id, "v: 2", "--percent", "20")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import threading
 from contextlib import contextmanager
@@ -13,7 +14,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core
-from nacos_core.tools.changes import rollout
+from nacos_core import cli
+from nacos_core.tools.shared.exit_codes import NEEDS_PERSON
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess
@@ -67,7 +69,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 @pytest.fixture
 def run(node: NodeProcess, capsys: pytest.CaptureFixture[str]) -> Callable[..., tuple[int, str]]:
     def run(*arguments: str) -> tuple[int, str]:
-        return rollout.main([*arguments, "--server", node.address, "--timeout", "60"]), "".join(capsys.readouterr())
+        return cli.main([*arguments, "--server", node.address, "--timeout", "60"]), "".join(capsys.readouterr())
 
     return run
 
@@ -88,12 +90,12 @@ def test_check_outside_the_networks_is_refused(run: Callable) -> None:
             ("--health-path", "/health", "--health-check-networks lists no network"),
             ("--check-url", f"http://ann:hunter2@{host}/", "--webhook-networks does not allow 127.0.0.2"),
         ):
-            code, text = run("start", "refused", "a", option, value)
+            code, text = run("config", "set", "refused", "a", "--steps", "50", option, value)
             assert (code, words in text, "hunter2" in text) == (1, True, False), text
-    assert run("start", "refused", "a", "--query", "up")[0] == 2
+    assert run("config", "set", "refused", "a", "--steps", "50", "--query", "up")[0] == 2
     with pytest.raises(SystemExit):
-        run("start", "refused", "a", "--check-url", "")
-    assert run("status", "refused")[0] == 1
+        run("config", "set", "refused", "a", "--steps", "50", "--check-url", "")
+    assert run("changes", "--name", "refused", "--json") == (0, "[]\n")
 
 
 @pytest.mark.thorough
@@ -101,7 +103,7 @@ def test_redirect_is_not_followed(node: NodeProcess, run: Callable) -> None:
     paths = set()
     with serve(lambda request: (paths.add(request.path) or 302, "")) as host, listen(node, "moved.yaml"):
         options = ("--steps", "100", "--pause", "1", "--check-url", f"http://{host}/a", "--wait")
-        code, text = run("start", "moved.yaml", "pool: 20", *options)
+        code, text = run("config", "set", "moved.yaml", "pool: 20", *options)
     assert (code, paths) == (6, {"/a"}), text
 
 
@@ -122,7 +124,7 @@ def test_instance_that_comes_during_the_first_reading_is_read_before_the_first_s
     ):
         register(early)
         options = ("--steps", "100", "--pause", "1h", "--health-path", "/health", "--server", node.address)
-        assert rollout.main(["start", "late.yaml", "pool: 20", *options]) == 0
+        assert cli.main(["config", "set", "late.yaml", "pool: 20", *options]) == 0
         wait_until(lambda: "20" in pools, PATIENCE_S, lambda: f"{pools}")
     assert pools[0] == "10"
 
@@ -170,9 +172,9 @@ def test_prometheus_judges_values(node: NodeProcess, run: Callable, tmp_path: Pa
 
     def roll_out(content: str, query: str, pause: str) -> tuple[int, str]:
         options = ("--steps", "100", "--pause", pause, "--prometheus", f"http://127.0.0.1:{port}", "--query", query)
-        code, text = run("start", "measured.yaml", content, *options, "--wait")
-        if code == rollout.NEEDS_PERSON:
-            assert run("abort", "measured.yaml")[0] == 0
+        code, text = run("config", "set", "measured.yaml", content, *options, "--wait")
+        if code == NEEDS_PERSON:
+            assert run("changes", "undo", re.findall(r"change-\d+", text)[0])[0] == 0
         return code, text.splitlines()[-1]
 
     def has_sample() -> bool:

@@ -134,7 +134,7 @@ def test_start_names_a_release_that_hides_it(server: nacos_core.testing.Server, 
     capsys.readouterr()
     assert config.main(["set", "hidden", "3", "--steps", "50", *options]) == 0
     warning = capsys.readouterr().err
-    assert "the gray release tag_t is running" in warning
+    assert "the gray release tag_t of public/DEFAULT_GROUP/hidden runs" in warning
 
 
 @pytest.fixture(scope="module")

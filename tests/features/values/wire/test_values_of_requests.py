@@ -212,7 +212,7 @@ class Orders:
 
     def undo(self, name, data_id):
         changes = self.team.ann.do("GET", "/nacos/v3/admin/change/list", namespaceId="prod")["changes"]
-        return self.team.ann.ask("POST", "/nacos/v3/admin/change/undo", id=self.random.choice(changes[:4])["id"])
+        return self.team.ann.ask("POST", "/nacos/v3/admin/change/undo", id=self.random.choice(changes[:4])["changeId"])
 
     def roll_back(self, name, data_id):
         key, path = KEY | {"dataId": data_id}, "/nacos/v3/admin/cs/history"

@@ -125,7 +125,7 @@ def compare(
 
 def _is_target(change: OpenChange, terms: Terms) -> bool:
     """Return whether the apply goes into this request, which any of its ids may name."""
-    return terms.get("request") in (change.id, change.change.id, str(change.change.request_id))
+    return terms.get("request") in (change.id, f"request-{change.change.request_id}", str(change.change.request_id))
 
 
 class _Comparison:

@@ -256,10 +256,10 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
         command = await undoing.try_out()
         forecast = await context.writes.foresee(command, request)
         require_confirmed([*await undoing.find_objections(command), *forecast.objections], read_confirmed(request))
-        return NewChange(None, None, forecast.meetings)
+        return NewChange(None, forecast.meetings)
     name = await undoing.make(plan)
     made = (await read_index(call)).find(name)
-    return NewChange(name, name) if made is None else NewChange(made.id, made.record.released_id)
+    return NewChange(name if made is None else made.id)
 
 
 async def _find(call: Call, index: Index, id: str) -> tuple[ChangeRow, RowBuilder]:

@@ -123,9 +123,7 @@ class RowBuilder:
         change, record = self.change, self.change.record
         return ChangeRow(
             change_id=change.id,
-            id=record.released_id,
             kind=change.kind,
-            number=int(record.released_id.partition("-")[2]),
             state=record.state,
             is_open=record.is_open,
             time=record.time_ms,
@@ -141,8 +139,6 @@ class RowBuilder:
             is_override=record.is_override,
             undoes_id=record.undoes or None,
             undone_by_id=None,
-            undoes=record.undoes or None,
-            undone_by=None,
             namespaces=sorted(self._namespaces or {each[0] for each in self.filled}),
             items=list(map(_describe_item, self._listed or self.items[: self._listed_count])),
             items_count=len(self.items),
@@ -174,11 +170,11 @@ def _add_rollout(row: ChangeRow, rollout: Rollout | None) -> None:
 
 
 def _add_undos(row: ChangeRow, change: Change) -> None:
-    """Give both ids of the changes that are still kept. For any other, the row has the id from the record."""
+    """Give the ids of the changes that are still kept. For any other, the row has the id from the record."""
     if change.undoes is not None:
-        row.undoes_id, row.undoes = change.undoes.id, change.undoes.released_id
+        row.undoes_id = change.undoes.id
     if change.undone_by is not None:
-        row.undone_by_id, row.undone_by = change.undone_by.id, change.undone_by.released_id
+        row.undone_by_id = change.undone_by.id
 
 
 def _describe_item(item: Item) -> ChangedItem:
