@@ -212,7 +212,7 @@ def test_only_current_changes_have_clients(admin, server):
         find_id(admin, "apply-1"): None,
         find_id(admin, "event-1"): None,
     }
-    assert counts["apply-2"]["behindCount"] == 1
+    assert counts[find_id(admin, "apply-2")]["behindCount"] == 1
 
 
 def test_only_the_latest_removal_has_clients(admin):
