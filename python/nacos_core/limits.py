@@ -118,3 +118,6 @@ CLIENT_RETRY_SECONDS: Final = 1.0
 
 METADATA_CHARACTERS_MAX: Final = 160 * 1024
 """The highest setting for the metadata of an instance. The core has the same limit."""
+
+INSTANCE_EVENTS_COUNT_MAX: Final = 5000
+"""Events of the history of instances in one answer."""

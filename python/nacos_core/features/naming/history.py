@@ -7,10 +7,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
 from nacos_core.results.naming import Event, join_address
 
-EVENTS_COUNT_MAX: Final = 5000
-"""Events in one answer."""
 DEPARTURES_COUNT_MAX: Final = 2000
 """Departures in the part of one member. The last one of each service has precedence."""
 _SAME_LOSS_MS: Final = 60_000
@@ -24,7 +23,7 @@ class EventsQuestion(msgspec.Struct, array_like=True):
     ip: str | None = None
     port: int | None = None
     since_ms: int = 0
-    count_max: int = EVENTS_COUNT_MAX
+    count_max: int = INSTANCE_EVENTS_COUNT_MAX
 
 
 class DeparturesQuestion(msgspec.Struct, array_like=True):

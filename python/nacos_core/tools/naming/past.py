@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core.client.administration.notes import format_time
-from nacos_core.features.naming.history import EVENTS_COUNT_MAX
+from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
 from nacos_core.tools.naming.addresses import parse_address, service_argument
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, option
@@ -24,7 +24,13 @@ if TYPE_CHECKING:
 @service_argument()
 @argument("address", metavar="[IP:PORT]", required=False, help="only this instance")
 @option("--since", metavar="TIME", type=kinds.past_moment, help=kinds.PAST_HELP)
-@option("--limit", metavar="COUNT", type=kinds.number(1, EVENTS_COUNT_MAX), default=100, help="the newest ones (100)")
+@option(
+    "--limit",
+    metavar="COUNT",
+    type=kinds.number(1, INSTANCE_EVENTS_COUNT_MAX),
+    default=100,
+    help="the newest ones (100)",
+)
 @in_group()
 def history(
     out: Printer,

@@ -10,6 +10,7 @@ from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import SERVICE, may_read_services
 from nacos_core.features.naming.history import EventsQuestion, Recorded
 from nacos_core.features.naming.topics import ACTIVITIES, EVENTS, SERVICE_CONFIGS, Activity, ConfigsQuestion
+from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
 from nacos_core.results.naming import History
 from nacos_core.server.authorization import may_view
 from nacos_core.server.call import Call, Deferred
@@ -35,7 +36,7 @@ class AskedHistory(Parameters):
     port: int = integer("port", "Only instances with this port.", maximum=65535)
     since_ms: int = integer("since", "Earliest time, in milliseconds since 1970.")
     limit: int = integer(
-        "limit", "The newest events up to this number (default: 500).", default=500, maximum=history.EVENTS_COUNT_MAX
+        "limit", "The newest events up to this number (default: 500).", default=500, maximum=INSTANCE_EVENTS_COUNT_MAX
     )
 
 

@@ -10,6 +10,7 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.features.naming import history, topics
+from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
 from nacos_core.system.journal import Journal
 
 if TYPE_CHECKING:
@@ -123,7 +124,7 @@ class HistoryKeeper(Journal):
     def _list_events(self, services: list[Key]) -> msgspec.Raw:
         parts, bytes_count = [], 0
         for each in services:
-            parts.append(msgspec.Raw(self._history.events(each, None, None, 0, history.EVENTS_COUNT_MAX)))
+            parts.append(msgspec.Raw(self._history.events(each, None, None, 0, INSTANCE_EVENTS_COUNT_MAX)))
             bytes_count += len(parts[-1])
             if bytes_count > _EVENTS_BYTES:
                 break
