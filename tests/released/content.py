@@ -236,7 +236,7 @@ def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
     if isinstance(recorded, dict) and "undoneBy" in recorded:  # a change, whose second ids are no longer shown
         kept = {key: value for key, value in recorded.items() if key not in ("id", "number", "undoes", "undoneBy")}
         recorded = {
-            "changeId": recorded["id"],
+            "changeId": recorded["id"].replace("event-", "change-"),
             "undoesId": recorded["undoes"],
             "undoneById": recorded["undoneBy"],
         } | kept

@@ -173,7 +173,7 @@ def test_changes_of_a_gray_release_are_taken_back(admin):
     admin.do("POST", f"{CONFIG}/gray/promote", **KEY, grayName="percent")
     promotion = list_changes(admin)[0]
     assert (promotion["kind"], promotion["itemsCount"]) == ("config", 1)
-    done(undo(admin, f"event-{int(promotion['changeId'].removeprefix('change-')) + 1}"))
+    done(undo(admin, f"event-{max(each['eventId'] for each in promotion['items'])}"))
     assert admin.content() == OLD
 
 
