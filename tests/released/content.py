@@ -231,6 +231,8 @@ APPLY_FIELDS = ("id", "time", "user", "message", "namespaces")
 def differences(recorded: Any, found: Any, where: str = "") -> list[str]:
     """Return missing and changed values of `recorded`; additional fields in `found` are allowed."""
     compare: Callable[[Any, Any, str], list[str]] = differences
+    if where.endswith("/unreachable"):  # not stored: it holds only for the first seconds after a start
+        return []
     if where == "/applies":
         recorded = [{name: each[name] for name in APPLY_FIELDS} for each in recorded]
     if isinstance(recorded, dict) and "undoneBy" in recorded:  # a change, whose second ids are no longer shown
