@@ -398,3 +398,11 @@ def test_default_transport_serves_the_library_of_its_client(nacos_client: nacos_
 def test_module_loads_if_httpx_is_an_alias_of_httpx2() -> None:
     program = "import httpx2; httpx2.alias_httpx(); from nacos_core.integrations.httpx import ServiceTransport"
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
+
+
+def test_transport_needs_only_httpx2() -> None:
+    program = (
+        "import sys; sys.modules['httpx'] = None; import httpx2; from nacos_core.integrations import httpx; "
+        "assert issubclass(httpx.NoInstance, httpx2.ConnectError)"
+    )
+    assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

@@ -151,6 +151,7 @@ value set db.password --secret --steps 5,25,100
 value get pool.size
 value show db.password
 value history pool.size
+value rollback pool.size 7
 value share db.host shop
 value remove pool.size
 value extract orders.yaml
