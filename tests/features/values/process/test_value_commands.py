@@ -243,7 +243,6 @@ def test_server_without_values_gets_no_template(
     for command in (
         ("config", "set", "app.yaml", "--values", TEMPLATE),
         ("config", "gray", "start", "app.yaml", "--percent", "100", "--values", TEMPLATE),
-        ("config", "set", "app.yaml", "--steps", "50", "--values", TEMPLATE),
         ("config", "import", tmp_path / "a.zip", "--policy", "overwrite"),
         ("config", "apply", tmp_path / "git"),
         ("value", "set", "a", "b"),
