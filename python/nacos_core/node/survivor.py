@@ -12,6 +12,7 @@ from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.snapshots import Snapshot
 from nacos_core.errors import NacosCoreError, StartError
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
 from nacos_core.system.data_keys import Keyring, check_keys
@@ -40,6 +41,8 @@ class Survivor(msgspec.Struct, frozen=True):
     """See ``LogTime``."""
     loss: str = ""
     """The damage at which the log ends, if later entries are lost."""
+    is_protected: bool = False
+    """See ``Accounts.is_protected``."""
 
     @property
     def changed(self) -> datetime | None:
@@ -147,4 +150,5 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
         unconfirmed_count=frozen.index - known_index,
         shift_ms=state[LogTime].shift_ms,
         loss=log.damage or "",
+        is_protected=state[Accounts].is_protected,
     )

@@ -31,6 +31,8 @@ _logger = logging.getLogger(__name__)
 LOG_FOLDER: Final = "log"
 LOCK_FILE: Final = "lock"
 RESERVE_FILE: Final = "reserve"
+PROTECTION_FILE: Final = "had-authentication"
+"""Marks a folder that has run with authentication. It stays when the other files of the node are replaced."""
 
 
 class LogSync(Protocol):

@@ -9,6 +9,7 @@ import nacos_core
 from nacos_core.errors import StartError
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks import protection
+from nacos_core.system.storage import PROTECTION_FILE
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, log_in
 from support.distro_nodes import NAMES, Nodes, play
 from support.forks import run_command
@@ -56,6 +57,26 @@ def test_restore_names_its_credentials_and_stays_protected(tmp_path: Path) -> No
     assert "rights of: nacos\n  access tokens: ci\n" in printed
     with pytest.raises(StartError, match=REFUSAL), NodeThread(tmp_path):
         pass
+
+
+@pytest.mark.parametrize("has_mark", [True, False])
+def test_folder_stays_protected_after_a_restore_from_before(tmp_path: Path, has_mark: bool) -> None:
+    with NodeThread(tmp_path) as node:
+        assert run_command(["backup", "file"], tmp_path, {"NACOS_CORE_SERVER": node.url}).returncode == 0
+    restore = ["restore", "file", "--data", "data", "--replace"]
+    assert "authentication" not in run_command(restore, tmp_path, {}).stdout
+    with NodeThread(tmp_path):
+        pass
+    with NodeThread(tmp_path, "--auth", "on"):
+        pass
+    if not has_mark:  # as earlier versions leave it
+        (tmp_path / "data" / PROTECTION_FILE).unlink()
+    for _ in range(2):
+        assert "start the node with --auth on" in run_command(restore, tmp_path, {}).stdout
+        with pytest.raises(StartError, match=REFUSAL), NodeThread(tmp_path):
+            pass
+        with NodeThread(tmp_path, "--auth", "off"):
+            pass
 
 
 def test_prepared_administrator_needs_no_order_and_its_key_is_rotated(tmp_path: Path) -> None:

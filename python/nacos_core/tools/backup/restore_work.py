@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import sys
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from typing import IO, TYPE_CHECKING
 
@@ -16,8 +17,10 @@ from nacos_core.features.backup.copies import explain_pause
 from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.backup.restoration import check_folder, restore
 from nacos_core.node.backup_content import BackupContent
+from nacos_core.node.survivor import read_survivor
 from nacos_core.system.clock import system_wall_clock
-from nacos_core.system.data_keys import open_keyring
+from nacos_core.system.data_keys import make_durable, open_keyring
+from nacos_core.system.storage import PROTECTION_FILE
 from nacos_core.tools.backup.in_place import describe_old, write_folder
 from nacos_core.tools.shared import streams
 
@@ -53,7 +56,11 @@ def _receive(file: IO[bytes]) -> None:
 
 def write(out: Printer, content: BackupContent, data: Path, keyring: Keyring | None, *, is_replacing: bool) -> None:
     """Write the data folder."""
+    lacks_mark = is_replacing and not content.is_protected and _lacks_mark(data, keyring)
     with write_folder(data, is_replacing=is_replacing) as folders:
+        if lacks_mark:
+            (data / PROTECTION_FILE).touch()
+            make_durable(data / PROTECTION_FILE)
         id = restore(
             content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True, shift_ms=content.shift_ms
         )
@@ -65,8 +72,15 @@ def write(out: Printer, content: BackupContent, data: Path, keyring: Keyring | N
     out.result(result, f"{data}: restored as the first member of the new cluster {id}")
     out.text(*explain_pause(content.paused()).splitlines())
     out.text(*_explain_credentials(credentials))
-    if content.is_protected:
+    if content.is_protected or (data / PROTECTION_FILE).exists():
         out.text("the data has run with authentication: start the node with --auth on")
+
+
+def _lacks_mark(data: Path, keyring: Keyring | None) -> bool:
+    """Return whether only the log shows a run with authentication, as in a folder of an earlier version."""
+    with suppress(Exception):  # a log that cannot be applied is a reason to restore
+        return not (data / PROTECTION_FILE).exists() and read_survivor(data, keyring).is_protected
+    return False
 
 
 def _explain_credentials(credentials: dict[str, list[str]]) -> list[str]:

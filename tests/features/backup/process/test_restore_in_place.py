@@ -37,7 +37,9 @@ def back_up(node: NodeProcess, output: int | IO[bytes] = subprocess.PIPE) -> sub
 
 
 def files(folder: Path) -> dict[Path, bytes]:
-    return {each.relative_to(folder): each.read_bytes() for each in folder.rglob("*") if each.is_file()}
+    """The lock only names the last process that has read the log."""
+    found = (each for each in folder.rglob("*") if each.is_file())
+    return {each.relative_to(folder): b"" if each.name == "lock" else each.read_bytes() for each in found}
 
 
 @pytest.fixture

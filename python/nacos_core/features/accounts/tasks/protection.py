@@ -16,6 +16,7 @@ from nacos_core.features.accounts.overlaps import SIGNING_MARGIN_MS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
+from nacos_core.system.storage import PROTECTION_FILE
 from nacos_core.system.troubles import Trouble
 
 AUTHENTICATION_TOPIC: Final = json_topic_without_question("has-authentication", bool)
@@ -44,6 +45,7 @@ class Protection:
         self._is_new = configuration is None or configuration.find(host.raft.replica.node_id) is None
         self._refuses_at = inf
         self._is_refusing = False
+        self._is_marked = self._read_mark()
 
     def list_troubles(self) -> list[Trouble]:
         """Return the trouble of a member that lacks the option."""
@@ -56,14 +58,16 @@ class Protection:
         Raises:
             StartError: the data has run with authentication, and the node has no setting for it.
         """
+        self._mark_folder()
         if self._auth is not None:
             return
+        is_protected = self._is_marked or self._accounts.is_protected
         if self._is_new and len(self._host.context.cluster.members()) > 1:
             # A new member has just got its vote, so its end could cost the majority. Its data may have no users yet.
-            if self._accounts.is_protected or any(await self._ask_members()):
+            if is_protected or any(await self._ask_members()):
                 _logger.error(_FORGOTTEN)
                 self._refuses_at, self._is_refusing = trio.current_time(), True
-        elif self._accounts.is_protected:
+        elif is_protected:
             raise StartError(f"the data in {self._host.storage.place} has run with authentication: {_CHOICES}")
 
     async def start(self) -> None:
@@ -77,7 +81,22 @@ class Protection:
             await trio.sleep(_INTERVAL_SECONDS)
             if self._auth is None and self._accounts.is_protected and not self._is_refusing:
                 await self._watch_members()
+            self._mark_folder()
             await self._record()
+
+    def _read_mark(self) -> bool:
+        try:
+            self._host.storage.read(PROTECTION_FILE)
+        except OSError as error:
+            return not isinstance(error, FileNotFoundError)
+        return True
+
+    def _mark_folder(self) -> None:
+        """Keep the fact beside the log too, because a restore may replace the log with one from before."""
+        if not self._is_marked and (self._auth or self._accounts.is_protected):
+            with suppress(OSError):  # the next turn tries again
+                self._host.storage.replace(PROTECTION_FILE, b"")
+                self._is_marked = True
 
     async def _watch_members(self) -> None:
         """Stop serving if a rolling restart has left this member out. It cannot stop while clients still need it."""
