@@ -127,3 +127,10 @@ def test_namesake_does_not_get_the_drafts_or_the_own_role(site: Site) -> None:
     site.accounts.do("DELETE", "user", username="ann")
     assert "ann" not in site.run("nacos", "permission list").split()
     assert [each.author for each in site.node.node.state_machine[Reviews]] == ["bob (removed)"]
+
+
+def test_list_of_changes_names_the_author_as_removed(site: Site) -> None:
+    site.run("bob", "config set a.txt hello --review why")
+    site.accounts.do("DELETE", "user", username="bob")
+    site.add("bob")
+    assert "bob (removed)" in site.run("nacos", "changes --open")

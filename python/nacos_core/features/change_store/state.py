@@ -198,6 +198,11 @@ class ChangeStore:
         if (record := self.find(name)) is not None:
             self._add(replace(record, state=state, reason=reason))
 
+    def rename_user(self, id: str, user: str, name: str) -> None:
+        """Replace a user's name in one change, as its author and as its reviewer."""
+        if (record := self.find(id)) is not None:
+            self._add(replace(record, **{each: name for each in ("user", "reviewer") if getattr(record, each) == user}))
+
     def _open(self) -> _Draft:
         self._draft = self._draft or _Draft()
         return self._draft

@@ -418,6 +418,7 @@ class Reviews:
             names = {field: name for field in ("author", "reviewer") if getattr(each, field) == user}
             edits = [_rename_user(it, user, name) if it.resource_kind else it for it in each.edits]
             self._requests[each.id] = msgspec.structs.replace(each, edits=edits, **names)
+            self._state[ChangeStore].rename_user(each.name, user, name)
         self._note_change()
 
     def delete(self, id: int) -> None:
