@@ -54,7 +54,12 @@ def test_writes_are_applied_at_their_time(server, team):
 
 @pytest.mark.parametrize(
     ("fields", "text"),
-    [({"reviewAt": ""}, "needs its time"), ({"reviewAt": "5"}, "in the future"), ({"changeMessage": ""}, "message")],
+    [
+        ({"reviewAt": ""}, "needs its time"),
+        ({"reviewAt": "5"}, "the time 1970-01-01T00:00:00.005+00:00 must be in the future"),
+        ({"reviewAt": "9" * 17}, "within a year"),
+        ({"changeMessage": ""}, "message"),
+    ],
 )
 def test_incomplete_terms_write_nothing(team, fields, text):
     assert text in refusal(team.ann.publish(NEW, **later() | fields))

@@ -54,6 +54,8 @@ REQUEST_BYTES_MAX: Final = 16 * 1024 * 1024
 """Commands that one call adds to a request."""
 SCHEDULE_MS_MAX: Final = 366 * 86_400_000
 """How far in the future a request can be scheduled."""
+_DATE_MS_MAX: Final = 32_503_680_000_000
+"""The year 3000. Not every platform can write a later time as a date."""
 
 NO_AUTHENTICATION: Final = "a review needs two people, and this server does not know its users: start it with --auth on"
 
@@ -338,7 +340,8 @@ def check_time(context: "Context", at_ms: int | None) -> None:
     """Raise ``ConfigRefused`` unless the time of a request is in the next year, 0 or None."""
     if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
         rule = f"must be in the future, within a year: it is {timestamp(context.log_clock.agreed_ms())} now"
-        raise ConfigRefused(f"the time {at_ms} (milliseconds since 1970) {rule}")
+        shown = timestamp(at_ms) if 0 < at_ms < _DATE_MS_MAX else f"{at_ms} (milliseconds since 1970)"
+        raise ConfigRefused(f"the time {shown} {rule}")
 
 
 def check_not_early(context: "Context", at_ms: int) -> None:
