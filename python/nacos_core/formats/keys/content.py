@@ -5,6 +5,8 @@ from collections.abc import Collection
 from functools import cached_property
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from nacos_core.common.suggestions import guess_of
 from nacos_core.formats.keys.names import split_item, split_key
 from nacos_core.formats.keys.outline import Setting, Single, Span, Uncertain, Value
@@ -98,8 +100,16 @@ class KeyedContent:
         old, new = earlier.settings.get(key), self.settings.get(key)
         before = None if old is None else earlier.describe(old, reveals=reveals)
         after = None if new is None else self.describe(new, reveals=reveals)
+        if not reveals and after and not before and self._may_be_password(after, earlier):
+            after = replace(after, key=MASK)
+        if not reveals and before and not after and earlier._may_be_password(before, self):
+            before = replace(before, key=MASK)
         masked_names = (each.key for each in (after, before) if each is not None and each.key != key)
         return KeyChange(next(masked_names, key), before, after)
+
+    def _may_be_password(self, own: ConfigKey, other: "KeyedContent") -> bool:
+        """Return whether a key that another version lacks may be one of its passwords, after a typo."""
+        return self.format == "properties" and not own.value.strip("=") and len(self.secrets) < len(other.secrets)
 
     def show(self, setting: Setting[Any]) -> str:
         """Return a value as it is written, with its secrets masked."""

@@ -13,6 +13,7 @@ from itertools import repeat
 from typing import Final, TypeAlias
 
 from nacos_core.formats.difference import unified
+from nacos_core.formats.masking.replacements import mask_replacements
 from nacos_core.formats.masking.secret_names import Role, find_role, is_secret
 from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.formats.references import REFERENCE
@@ -79,7 +80,17 @@ def hide_pair(
         before = by_place[secret.place].popleft()
         return MASK if (before.value, before.kind) == (secret.value, secret.kind) else CHANGED_MASK
 
-    return _replace(old, old_secrets, repeat(MASK)), _replace(new, new_secrets, map(choose_mask, new_secrets))
+    masks = [choose_mask(each) for each in new_secrets]
+    old, new = _replace(old, old_secrets, repeat(MASK)), _replace(new, new_secrets, masks)
+    old_places, new_places = (
+        _count_places(it for it in each if not it.is_in_comment) for each in (old_secrets, new_secrets)
+    )
+    old_plain, new_plain = _mask.sub(MASK, old), _mask.sub(MASK, new)
+    if old_places - new_places:  # a secret is gone, perhaps by a typo
+        new = mask_replacements(new, new_plain, old_plain, MASK, NEW_MASK)
+    if new_places - old_places:  # perhaps a typo is corrected
+        old = mask_replacements(old, old_plain, new_plain, MASK, MASK)
+    return old, new
 
 
 def hidden_difference(

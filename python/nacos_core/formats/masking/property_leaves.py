@@ -11,7 +11,7 @@ from typing import NamedTuple
 from nacos_core.formats import properties
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.leaf import Leaf, read_comment, read_key, require
-from nacos_core.formats.masking.secret_names import Path
+from nacos_core.formats.masking.secret_names import Path, Role
 from nacos_core.formats.properties import Entry
 from nacos_core.formats.tree import Tolerance
 
@@ -46,7 +46,7 @@ def guess_property_leaves(text: str, root: Path) -> list[Leaf]:
 
 
 def _read(text: str, root: Path, *, is_guess: bool) -> Iterator[Leaf]:
-    previous, at = _Line("=", "", 0), 0
+    previous, at, lacks_password = _Line("=", "", 0), 0, False
     for each in properties.scan(text, Tolerance.ANY):
         if isinstance(each, properties.Comments):
             spend(2)
@@ -57,8 +57,13 @@ def _read(text: str, root: Path, *, is_guess: bool) -> Iterator[Leaf]:
             line = _Line(each.separator, text[each.value_start : each.end], each.start - line_start)
             require(_is_ordinary_key(text, each.start, each.name_end))
             require(_ends_with_its_line(line, previous) and (not is_guess or _is_assignment(line)))
-            yield from _read_entry(each, line.raw, root)
-            previous = line
+            path = root.child(each.name)
+            if not (line.separator or line.raw) and (lacks_password or path.role is Role.DOUBTFUL):
+                # A password that has slipped into the next line, or has lost its separator.
+                yield Leaf(root.child("password"), each.start, each.name_end, each.name)
+            else:
+                yield from _read_entry(each, line.raw, root, path)
+            previous, lacks_password = line, path.role is Role.SECRET and not line.raw
         at = each.end
 
 
@@ -77,9 +82,8 @@ def _is_assignment(line: _Line) -> bool:
     return line.separator == "="
 
 
-def _read_entry(entry: Entry, raw: str, root: Path) -> Iterator[Leaf]:
+def _read_entry(entry: Entry, raw: str, root: Path, path: Path) -> Iterator[Leaf]:
     yield from read_key(root, entry.start, entry.name_end, entry.name)
-    path = root.child(entry.name)
     is_quoted = len(raw) > 1 and raw[0] in "\"'" and raw.find(raw[0], 1) == len(raw) - 1
     if is_quoted:
         inside = entry._replace(written=entry.written[1:-1])

@@ -23,7 +23,7 @@ from nacos_core.formats.masking.secret_names import (
 _WORDS: Final = (*SECRET_WORDS, "key", "auth", "identity", "sig(?<=[?&]sig)(?==)")
 """Parts of the names that may be those of secrets."""
 _NAME_REST: Final = r"[\w.\-\[\]\\]*+"
-_SEPARATOR: Final = r"(?::=|=>|[:=\uff1a])[ \t]*+"
+_SEPARATOR: Final = r"(?::=|=>|[:=\uff1a\uff1d])[ \t]*+"
 _QUOTED: Final = (
     r'"""(?>[^"\\]++|\\.?|"(?!""))*+(?:"{3,5}|\Z)'
     r"|'''(?>[^']++|'(?!''))*+(?:'{3,5}|\Z)"
@@ -45,7 +45,7 @@ _bracket = re.compile(rf"{_QUOTED}|(?<=\s)(?:#|//)[^\n]*+|[\[\]{{}}]", re.S)
 _rest_of_line = re.compile(r"(?>[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
 _next_line = re.compile(r"(?>[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
 _line_key = re.compile(
-    r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?>[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a<{,]*+)"
+    r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?>[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a\uff1d<{,]*+)"
 )
 _table = re.compile(r"^[ \t\ufeff]*+\[([^\n=,#;]*+)(?:[#;].*+)?$", re.M)
 _assignment = re.compile(r"^[ \t]*+(?:[\w.\-]++[ \t]*+=[ \t]*+(?=[^\s=])|(?=\S))", re.M)

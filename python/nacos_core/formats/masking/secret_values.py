@@ -43,6 +43,7 @@ class Secret(msgspec.Struct, gc=False):
     """Without escapes."""
     kind: str = "text"
     """That of its leaf, or ``known`` if only its text gives it away."""
+    is_in_comment: bool = False
 
 
 def find_secrets(content: str, type: str) -> list[Span]:
@@ -81,11 +82,14 @@ def _scan(text: str, type: str, leaves: list[Leaf] | None, root: Path, depth: in
     trailed_at = -1
     """The end of the last value of a secret's key. A comment in the same line often has its former value."""
     for each in assign_roles(leaves):
-        leaf, role, place = each.leaf, each.role, each.place
+        leaf, role, place, first = each.leaf, each.role, each.place, len(secrets)
         if leaf.kind == "comment" and trailed_at >= 0 and leaf.start - trailed_at < _TRAILER_DISTANCE_CHARACTERS:
             secrets += _scan_trailer(text, trailed_at, leaf)
         if leaf.value and (found := _scan_leaf(leaf, role, place, type, depth)):
             secrets += _map_to_source(text, leaf, place, found)
+        if leaf.kind == "comment":
+            for secret in secrets[first:]:
+                secret.is_in_comment = True
         trailed_at = leaf.end if role is Role.SECRET and (not leaf.value or is_secret(role, leaf.value)) else -1
     return secrets
 
