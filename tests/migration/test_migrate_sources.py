@@ -9,6 +9,7 @@ import lzma
 import sqlite3
 import tarfile
 import zipfile
+from compression import zstd
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
@@ -69,7 +70,7 @@ def refused(report: Any, kind: str) -> dict[str, str]:
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress, lambda data: pack({"n.sql": data})])
+@pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress, zstd.compress, lambda data: pack({"n.sql": data})])
 def test_compressed_dump_is_read(node: Node, tmp_path: Path, compress: Callable[[bytes], bytes]) -> None:
     packed = compress(ONE.encode())
     node.migrate(save(tmp_path, packed[:-30]), code=2)
@@ -83,7 +84,9 @@ def test_other_files_and_folders_get_advice(node: Node, tmp_path: Path) -> None:
         packed.addfile(tarfile.TarInfo("nacos.sql"))
     files = {
         tar.getvalue(): "tar archive",
-        b"\x28\xb5\x2f\xfd\0": "zstd -d",
+        b"\x28\xb5\x2f\xfd\0": "the dump is not complete",
+        b"\x28\xb5\x2f\xfd" + b"\xff" * 20: "cannot read",
+        b"\x04\x22\x4d\x18\0": "lz4 -d",
         b"nacos-core backup\n": "nacos-core restore",
         pack({"derby-data/seg0/c10.dat": ""}): "Derby",
         pack({"1.sql": "", "2.sql": ""}): "2 scripts",

@@ -8,6 +8,7 @@ import lzma
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
+from compression import zstd
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import IO, Any, Final
@@ -20,6 +21,7 @@ _PACKERS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
     b"\xfd7zXZ\0": lzma.open,
+    b"\x28\xb5\x2f\xfd": zstd.open,
 }
 _ENCODINGS: Final = {
     codecs.BOM_UTF8: "utf-8-sig",
@@ -36,7 +38,6 @@ _UNPACK: Final = "unpack it, and name the dump in it"
 _OTHER_FILES: Final = {
     b"PGDMP": "has the custom format of pg_dump: convert it with `pg_restore --file dump.sql {path}`",
     b"nacos-core backup": _OWN_DATA,
-    b"\x28\xb5\x2f\xfd": "is compressed with zstd: unpack it with `zstd -d {path}`",
     b"\x04\x22\x4d\x18": "is compressed with lz4: unpack it with `lz4 -d {path}`",
     b"7z\xbc\xaf": f"is a 7-Zip archive: {_UNPACK}",
     b"Rar!": f"is a RAR archive: {_UNPACK}",
@@ -157,5 +158,5 @@ def _explain_errors(path: Path) -> Iterator[None]:
     except EOFError:
         raise SettingsError(f"{path} ends within its compressed data: the dump is not complete") from None
     # zipfile raises RuntimeError for encrypted files and for unknown compressions.
-    except (OSError, zlib.error, lzma.LZMAError, zipfile.BadZipFile, RuntimeError) as error:
+    except (OSError, zlib.error, lzma.LZMAError, zstd.ZstdError, zipfile.BadZipFile, RuntimeError) as error:
         raise SettingsError(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from None

@@ -9,8 +9,8 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, read_result
-from nacos_core.features.ai.tasks import MCP_IMPORT_SECONDS, SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
+from nacos_core.features.ai.conversation import ConversationFailed, read_result
+from nacos_core.features.ai.tasks import MCP_IMPORT_BYTES_MAX, _Connection, MCP_IMPORT_SECONDS, SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
 from nacos_core.system.networks import parse_networks
 from support.mcp_server import McpServer
 
@@ -91,11 +91,26 @@ async def test_without_allowed_networks_no_name_is_resolved() -> None:
 EVENTS = ": comment\r\n\r\nevent: a\ndata: 1\ndata:2\nid: 7\n\ndata\r\rdata: ü\r\n\r\nevent: no data\n\ndata: cut"
 
 
+async def read_events(sent: bytes, size: int) -> list[tuple[str, str]]:
+    async def send_chunks():
+        for at in range(0, len(sent), size):
+            yield sent[at : at + size]
+
+    answer = httpx2.Response(200, content=send_chunks(), request=httpx2.Request("GET", "http://127.0.0.1/"))
+    connection = _Connection(cast("httpx2.AsyncClient", None), "127.0.0.1", "")
+    return [(each.event, each.data) async for each in connection.events(answer)]
+
+
 @pytest.mark.parametrize("size", [1, 2, 3, 1000])
-def test_events_do_not_depend_on_chunk_sizes(size: int) -> None:
-    stream, sent = EventStream(), EVENTS.encode()
-    events = [event for at in range(0, len(sent), size) for event in stream.feed(sent[at : at + size])]
-    assert events == [Event("a", "1\n2"), Event("message", ""), Event("message", "ü")]
+async def test_events_do_not_depend_on_chunk_sizes(size: int) -> None:
+    assert await read_events(EVENTS.encode(), size) == [("a", "1\n2"), ("message", "ü")]
+
+
+async def test_events_may_use_the_whole_limit_and_no_more() -> None:
+    data = "x" * (MCP_IMPORT_BYTES_MAX - len("data:\n\n"))
+    assert await read_events(f"data:{data}\n\n".encode(), 65_536) == [("message", data)]
+    with pytest.raises(ConversationFailed, match="more than"):
+        await read_events(f"data:{data}x\n\n".encode(), 65_536)
 
 
 def test_response_is_matched_by_its_number() -> None:

@@ -65,18 +65,14 @@ async def download_backup(admin: AdminApi, file: IO[bytes], progress: Progress |
 
 def build_upload(content: bytes, progress: Progress | None) -> Request:
     """Build a request, still without a path, that posts a form with one file named ``file`` (RFC 7578)."""
-    boundary = "nacos-core"
-    while boundary.encode() in content:
-        boundary += "-"
-    head = (
-        f'--{boundary}\r\nContent-Disposition: form-data; name="file"; filename="configs.zip"\r\n'
-        "Content-Type: application/zip\r\n\r\n"
-    )
+    import httpx2
+
+    form = httpx2.Request("POST", "/", files={"file": ("configs.zip", content, "application/zip")})
     return Request(
         "POST",
         "",
-        headers={"Content-Type": f"multipart/form-data; boundary={boundary}"},
-        body=head.encode() + content + f"\r\n--{boundary}--\r\n".encode(),
+        headers={"Content-Type": form.headers["Content-Type"]},
+        body=form.read(),
         progress=progress,
         silence_seconds=CLIENT_TRANSFER_SECONDS,
     )

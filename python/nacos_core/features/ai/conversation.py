@@ -1,10 +1,9 @@
-"""Messages to an MCP server that list its tools: JSON-RPC 2.0, and event streams with the responses.
+"""Messages to an MCP server that list its tools, in JSON-RPC 2.0.
 
 Both transports of the Model Context Protocol use them: streamable HTTP, and the older one with server-sent events.
 """
 
-import codecs
-from typing import Final, NamedTuple
+from typing import Final
 
 import msgspec
 
@@ -22,13 +21,6 @@ class ConversationFailed(Exception):
 
 class RequestRefused(ConversationFailed):
     """The server understood the request and refused it."""
-
-
-class Event(NamedTuple):
-    """An event of a stream."""
-
-    name: str
-    data: str
 
 
 class _Error(msgspec.Struct):
@@ -114,35 +106,3 @@ def read_tools(result: msgspec.Raw) -> tuple[list[msgspec.Raw], str | None]:
     except DECODING_ERRORS as error:
         raise ConversationFailed(f"its list of tools is invalid: {error}") from None
     return read.tools, read.next_cursor
-
-
-class EventStream:
-    """Parser for server-sent events (section "server-sent events" of the HTML standard)."""
-
-    def __init__(self) -> None:
-        self._decode = codecs.getincrementaldecoder("utf-8")("replace").decode
-        self._rest = ""
-        self._name = ""
-        self._data: list[str] = []
-
-    def feed(self, chunk: bytes) -> list[Event]:
-        """Return the events that these bytes complete."""
-        text = self._rest + self._decode(chunk)
-        # The LF of a CR LF may be in the next chunk.
-        held = text.endswith("\r")
-        lines = text[: len(text) - held].replace("\r\n", "\n").replace("\r", "\n").split("\n")
-        self._rest = lines.pop() + "\r" * held
-        return [event for line in lines if (event := self._take(line)) is not None]
-
-    def _take(self, line: str) -> Event | None:
-        if not line:
-            event = Event(self._name or "message", "\n".join(self._data)) if self._data else None
-            self._name, self._data = "", []
-            return event
-        field, _, value = line.partition(":")
-        value = value.removeprefix(" ")
-        if field == "event":
-            self._name = value
-        elif field == "data":
-            self._data.append(value)
-        return None

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import trio
 
 from nacos_core.features.ai import conversation
-from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, RequestRefused
+from nacos_core.features.ai.conversation import ConversationFailed, RequestRefused
 from nacos_core.system.authorities import trusting
 from nacos_core.system.networks import Networks, NotAllowed
 
@@ -192,16 +192,19 @@ class _Connection:
                 raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
             yield chunk
 
-    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[Event]:
+    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[httpx2.ServerSentEvent]:
         """Yield the events of a response.
 
         Events without data are omitted: they only tell clients where to resume after an interruption.
         """
-        stream = EventStream()
-        async for chunk in self.read(answer):
-            for event in stream.feed(chunk):
-                if event.data:
-                    yield event
+        import httpx2
+
+        limited = httpx2.Response(
+            200, headers={"Content-Type": _EVENTS}, content=self.read(answer), request=answer.request
+        )
+        async for event in httpx2.EventSource(limited, max_event_size=None):
+            if event.data:
+                yield event
 
 
 @asynccontextmanager
@@ -238,7 +241,7 @@ async def _open_sse(connection: _Connection, url: "httpx2.URL") -> AsyncIterator
     """
     async with connection.send("GET", url, _EVENTS) as stream, aclosing(connection.events(stream)) as events:
         first = await anext(events, None)
-        if first is None or first.name != "endpoint":
+        if first is None or first.event != "endpoint":
             raise ConversationFailed("its first event is not the URL for messages")
         target = url.join(first.data)
         if (target.scheme, target.netloc) != (url.scheme, url.netloc):
