@@ -70,7 +70,9 @@ def refused(report: Any, kind: str) -> dict[str, str]:
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress, zstd.compress, lambda data: pack({"n.sql": data})])
+@pytest.mark.parametrize(
+    "compress", [gzip.compress, bz2.compress, lzma.compress, zstd.compress, lambda data: pack({"n.sql": data})]
+)
 def test_compressed_dump_is_read(node: Node, tmp_path: Path, compress: Callable[[bytes], bytes]) -> None:
     packed = compress(ONE.encode())
     node.migrate(save(tmp_path, packed[:-30]), code=2)

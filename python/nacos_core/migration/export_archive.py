@@ -20,7 +20,7 @@ _DECRYPTED: Final = "Nacos exports it decrypted and without its key: copy it fro
 _TEMPLATE: Final = "it is a template: use `config import`, or an archive of `config export --finished`"
 
 
-def unpack(path: Path) -> archive.Archive:
+def unpack(path: Path, names_encoding: str | None = None) -> archive.Archive:
     """Read an archive.
 
     Raises:
@@ -29,7 +29,8 @@ def unpack(path: Path) -> archive.Archive:
     try:
         if path.stat().st_size > limits.ARCHIVE_BYTES_MAX:
             raise archive.ArchiveRefused(f"it has over {limits.ARCHIVE_BYTES_MAX} bytes")
-        unpacked = archive.unpack(path.read_bytes())
+        data = path.read_bytes()
+        unpacked = archive.unpack(archive.convert_names(data, names_encoding) if names_encoding else data)
     except (archive.ArchiveRefused, MetadataIllegal) as error:
         raise SettingsError(f"cannot read the export archive {path}: {error}") from None
     if not unpacked.configs and not unpacked.refused:

@@ -28,7 +28,7 @@ class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
     unrecognized_count: int = 0
     unrecognized_data: list[dict[str, str]] = msgspec.field(default_factory=list)
     converted_data: list[Name] = msgspec.field(default_factory=list)
-    """Files of an archive that had a byte-order mark or a guessed name. Nacos does not have this field."""
+    """Files of an archive that had a byte-order mark. Nacos does not have this field."""
 
     def skip(self, name: Name) -> None:
         """Add a configuration that was not written."""

@@ -70,6 +70,7 @@ class _Options(NamedTuple):
     overwrite: bool
     missing: str | None
     unknown_scope: str | None
+    names_encoding: str | None
     history: int
     follow: bool
     finished: bool
@@ -90,6 +91,7 @@ class _Options(NamedTuple):
 @flag("--overwrite", help="also replace what was changed on the target")
 @option("--missing", type=click.Choice(["remove", "keep"]), help=_MISSING_HELP)
 @option("--unknown-scope", type=click.Choice(["public", "private"]), help=_SCOPE_HELP)
+@option("--names-encoding", metavar="NAME", help="encoding of an export archive's file names, such as gbk")
 @option("--namespace", metavar="ID", multiple=True, help=_NAMESPACE_HELP)
 @option("--history", metavar="[COUNT]", default=0, alone=str(_HISTORY_COUNT), help=_HISTORY_HELP)
 @flag("--follow", help="then keep both servers in step, with all instances, until interrupted")
@@ -295,7 +297,7 @@ async def _open_archive(args: _Options, stack: AsyncExitStack, report: Report) -
         raise SettingsError("an export archive has the configurations of one namespace: give --namespace once")
     if not args.namespace:
         report.note(f"an archive does not name its namespace: it is {DEFAULT_NAMESPACE}, unless --namespace names one")
-    unpacked = export_archive.unpack(Path(args.source))
+    unpacked = export_archive.unpack(Path(args.source), args.names_encoding)
     database = stack.enter_context(Database("an export archive", export_archive.absent_attributes(unpacked)))
     namespace = (args.namespace or [DEFAULT_NAMESPACE])[0]
     await database.load(export_archive.read_archive(unpacked, namespace, is_public=args.unknown_scope == "public"))

@@ -10,7 +10,16 @@ import trio
 import trio.testing
 
 from nacos_core.features.ai.conversation import ConversationFailed, read_result
-from nacos_core.features.ai.tasks import MCP_IMPORT_BYTES_MAX, _Connection, MCP_IMPORT_SECONDS, SSE, STREAMABLE, ServerNotAllowed, ToolServer, list_tools
+from nacos_core.features.ai.tasks import (
+    MCP_IMPORT_BYTES_MAX,
+    MCP_IMPORT_SECONDS,
+    SSE,
+    STREAMABLE,
+    ServerNotAllowed,
+    ToolServer,
+    _Connection,
+    list_tools,
+)
 from nacos_core.system.networks import parse_networks
 from support.mcp_server import McpServer
 

@@ -85,11 +85,10 @@ def test_unicode_path_and_escapes_of_info_zip_are_read():
     assert read_names(renamed) == ["G/ab.yaml"]
 
 
-def test_names_without_metadata_are_guessed_aloud_or_refused():
+def test_names_without_metadata_are_never_guessed():
     found = archive.unpack(pack({"G/订单.yaml": "a: 1", "G/目录.yaml": "a: 1"}, "gbk", system=0))
-    assert found.converted == {
-        ("G", f"{it}.yaml"): "its name is not UTF-8, and was read as GBK" for it in ("订单", "目录")
-    }
+    assert (found.configs, ["--names-encoding gbk" in each.why for each in found.refused]) == ([], [True, True])
+    assert len(archive.unpack(pack({"G/表": "a: 1", "G/表示": "a: 1"}, "cp932", system=0)).refused) == 2
     found = archive.unpack(pack({"G/für.yaml": "a: 1"}, "cp850"))
     assert (found.configs, "encoding of its name is unknown" in found.refused[0].why) == ([], True)
     assert read_names(pack({"G/für.yaml": "a: 1", "G/\uf900.yaml": "a: 1"})) == ["G/für.yaml", "G/\uf900.yaml"]
@@ -119,6 +118,25 @@ def test_import_and_migrate_read_the_archives_of_real_programs(server, tmp_path,
     commands.ok("config", "import", again, "-n", "copy", "--force")
     commands.ok("migrate", again, "--namespace", "moved")
     assert [server.config.get("订单.yaml", group="支付", namespace=it).text for it in ("copy", "moved")] == ["a: 1"] * 2
+
+
+@pytest.mark.parametrize(("encoding", "word"), [("gbk", "目录"), ("cp932", "表示")])
+def test_import_and_migrate_take_the_encoding_of_names(server, tmp_path, encoding, word):
+    commands, file = Commands(server.url), tmp_path / "old.zip"
+    file.write_bytes(pack({f"G/{word}.yaml": "a: 1"}, encoding, system=0))
+    assert "--names-encoding" in commands.refused("config", "import", file)
+    commands.ok("config", "import", file, "--names-encoding", encoding)
+    commands.ok("migrate", file, "--namespace", "moved", "--names-encoding", encoding)
+    assert [server.config.get(f"{word}.yaml", group="G", namespace=it).text for it in ("public", "moved")] == [
+        "a: 1"
+    ] * 2
+
+
+@pytest.mark.parametrize(("encoding", "cause"), [("ascii", "not in ascii"), ("gkb", "no encoding 'gkb'")])
+def test_wrong_encoding_of_names_is_explained(server, tmp_path, encoding, cause):
+    (file := tmp_path / "old.zip").write_bytes(pack({"G/订单.yaml": "a: 1"}, "gbk"))
+    with pytest.raises(nacos_core.SettingsError, match=rf"old\.zip: .*{cause}"), server.client() as client:
+        client.config.import_archive(file, names_encoding=encoding)
 
 
 def test_import_that_lacks_a_listed_file_fails(server, tmp_path):

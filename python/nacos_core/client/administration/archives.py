@@ -61,11 +61,15 @@ def _open(path: Path) -> AbstractContextManager[IO[bytes]]:
     return path.open("wb") if path.exists() and not path.is_file() else replace_atomically(path)
 
 
-async def load(remote: Remote, file: Path, policy: str, progress: Progress | None) -> Change[BulkResult]:
+async def load(
+    remote: Remote, file: Path, policy: str, progress: Progress | None, names_encoding: str | None
+) -> Change[BulkResult]:
     """Publish the configurations of an archive."""
     if policy not in ("abort", "skip", "overwrite"):
         raise SettingsError(f"policy must be abort, skip or overwrite, got {policy!r}")
     content = _read_archive(file)
+    if names_encoding:
+        content = _convert_names(file, content, names_encoding)
     unpacked = _unpack(content)
     has_templates = any(each.values.lower() not in ("", "false") for each in unpacked.configs)
     if has_templates and not await has_values(remote.admin):
@@ -122,6 +126,15 @@ def _read_archive(file: Path) -> bytes:
         use = option(f"`nacos-core config set DATA_ID --file {name}`", "config.set")
         warn(f"{file} does not look like a zip archive: {use} publishes a single file")
     return content
+
+
+def _convert_names(file: Path, content: bytes, encoding: str) -> bytes:
+    from nacos_core.domain.config import archive
+
+    try:
+        return archive.convert_names(content, encoding)
+    except archive.ArchiveRefused as error:
+        raise SettingsError(f"cannot read {file}: {error}") from None
 
 
 def _unpack(content: bytes) -> "Archive":

@@ -272,10 +272,13 @@ class Configurations(ConfigClient):
         file: str | os.PathLike[str],
         *,
         policy: Policy = "abort",
+        names_encoding: str | None = None,
         progress: Progress | None = None,
         **terms: Unpack[Terms],
     ) -> Change["BulkResult"]:
         """Publish the configurations of an archive, all or nothing. ``policy`` decides on those that exist.
+
+        ``names_encoding``, such as ``gbk``, is the encoding of file names for which the archive states none.
 
         Raises:
             Objected: it would leave files out, or a content looks like a mistake.
@@ -283,7 +286,8 @@ class Configurations(ConfigClient):
         """
         from nacos_core.client.administration import archives
 
-        return await archives.load(self._session.remote.on(terms, has_message=False), Path(file), policy, progress)
+        remote = self._session.remote.on(terms, has_message=False)
+        return await archives.load(remote, Path(file), policy, progress, names_encoding)
 
     async def export_folder(
         self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False, reveal: bool = False

@@ -60,7 +60,10 @@ _FILE_SIGNATURE = b"PK\x01\x02"
 _UNREADABLE = (zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError, ValueError, RuntimeError, OverflowError)
 """Errors that ``zipfile`` raises for damaged archives."""
 _FIRST_YEAR_OF_ZIP = 1980
-_UNKNOWN_ENCODING = "the encoding of its name is unknown: pack it with UTF-8 names, as `7z a -mcu=on` does"
+_UNKNOWN_ENCODING = (
+    "the encoding of its name is unknown: pack it with UTF-8 names, or give the encoding to `nacos-core config import` "
+    "or `migrate`, as in --names-encoding gbk"
+)
 _ABSENT = f"{METADATA_V2} lists it, but the archive has no such file: add the file, or remove its item"
 _UTF8_BYTES_MAX = 4
 """Maximum length of one character. The rules for contents limit the number of characters."""
@@ -100,7 +103,7 @@ class Archive(msgspec.Struct):
     """Entries that are not configurations. Most are just names; others include the reason."""
     refused: list[Refused] = msgspec.field(default_factory=list)
     converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
-    """Notes about files with a byte-order mark or a guessed name, by group and data id."""
+    """Notes about files with a byte-order mark, by group and data id."""
     absent: list[Refused] = msgspec.field(default_factory=list)
     """Listed configurations without a usable file. As in Nacos, they are also unrecognized, and stop no import."""
 
@@ -222,6 +225,33 @@ def unpack(data: bytes, bytes_max: int | None = None) -> Archive:
         del refusal, data, bytes_max
 
 
+def convert_names(data: bytes, encoding: str) -> bytes:
+    """Return an archive with UTF-8 names, which any server reads. ``encoding`` is that of names that state none.
+
+    Raises:
+        ArchiveRefused: the names have another encoding, or the archive is damaged or too large.
+    """
+    converted, budget = io.BytesIO(), _Budget(limits.ARCHIVE_BYTES_MAX)
+    try:
+        with (
+            zipfile.ZipFile(io.BytesIO(data), metadata_encoding=encoding) as source,
+            zipfile.ZipFile(converted, "w") as target,
+        ):
+            for entry in source.infolist():
+                with source.open(entry) as file:
+                    content = budget.read(file, budget.bytes_max + 1)
+                target.writestr(zipfile.ZipInfo(entry.filename), content, zipfile.ZIP_DEFLATED)
+    except LookupError:
+        raise ArchiveRefused(f"there is no encoding {encoding!r}: give one such as gbk, cp932 or cp850") from None
+    except UnicodeError:
+        raise ArchiveRefused(f"its names are not in {encoding}: give the encoding of the packing machine") from None
+    except ArchiveRefused:
+        raise
+    except _UNREADABLE as error:
+        raise ArchiveRefused(f"it is no readable zip archive: {error}") from None
+    return converted.getvalue()
+
+
 def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]) -> Archive:
     """Join the files of an archive that a user has unpacked.
 
@@ -304,21 +334,23 @@ def _read(archive: zipfile.ZipFile, budget: _Budget) -> _Texts:
     seen = set()
     for entry in others:
         reading = archive_names.choose(archive_names.list_inner_readings(entry, folders), texts.listing.find)
-        if key := _sort_out(reading, texts):
+        if key := _sort_out(reading, texts, has_content=entry.file_size > 0):
             if key in seen:
                 raise ArchiveRefused(f"{reading.name} occurs twice")
             seen.add(key)
             try:
-                _add_content(texts, key, _read_entry(archive, entry, budget, is_metadata=False), reading)
+                _add_content(texts, key, _read_entry(archive, entry, budget, is_metadata=False))
             except (_Unreadable, NotText) as error:
                 texts.refused[key] = f"it is {error}" if isinstance(error, NotText) else str(error)
     return texts
 
 
-def _sort_out(reading: archive_names.Reading, texts: _Texts) -> tuple[str, str] | None:
+def _sort_out(reading: archive_names.Reading, texts: _Texts, *, has_content: bool) -> tuple[str, str] | None:
     """Return the group and data id of an entry. Note it instead if it is no configuration."""
     name, key = reading.name, _config_key(reading.name)
-    if reading.is_unknown and key and METADATA_V2 not in texts.metadata:
+    # A byte of a character may look like a backslash, so a garbled name does not show its depth.
+    could_be_config = key or (has_content and "/" in name and not archive_names.is_system_file(name))
+    if reading.is_unknown and could_be_config and METADATA_V2 not in texts.metadata:
         texts.refused["", ascii(name)] = _UNKNOWN_ENCODING
     elif not name or (reading.is_unknown and name.endswith("/")):
         pass  # a folder
@@ -333,14 +365,13 @@ def _sort_out(reading: archive_names.Reading, texts: _Texts) -> tuple[str, str] 
     return None
 
 
-def _add_content(texts: _Texts, key: tuple[str, str], content: bytes, reading: archive_names.Reading) -> None:
+def _add_content(texts: _Texts, key: tuple[str, str], content: bytes) -> None:
     text, note = decode(content)
     if content.startswith(BOM_UTF8):  # keep the mark: an export must restore the published content exactly
         text, note = f"\ufeff{text}", "it begins with a byte-order mark, which was kept"
     texts.contents[key] = text
-    is_guessed = reading.is_guessed and METADATA_V2 not in texts.metadata
-    if notes := "; ".join(filter(None, (note, "its name is not UTF-8, and was read as GBK" if is_guessed else ""))):
-        texts.converted[key] = notes
+    if note:
+        texts.converted[key] = note
 
 
 def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, budget: _Budget, *, is_metadata: bool) -> bytes:

@@ -1,29 +1,24 @@
 """Recovers the names of the files in an archive that another program has packed again.
 
 A zip entry only says whether its name is UTF-8, and many programs do not even say that. Windows uses the code page of
-its machine, and macOS splits letters from their accents. So a name has several readings, and the metadata of the
-archive decides among them.
+its machine, and macOS splits letters from their accents. A name counts if the archive states its encoding, if its
+metadata lists the name, or if the user gives the encoding. No name is guessed.
 """
 
 import re
-import struct
-import zlib
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
-from unicodedata import category, normalize
-
-if TYPE_CHECKING:
-    from zipfile import ZipInfo
+from typing import Final, NamedTuple
+from unicodedata import normalize
+from zipfile import ZipInfo
 
 _UTF8_FLAG: Final = 0x800
-_UNICODE_PATH: Final = 0x7075
-"""Id of the extra field of Info-ZIP (APPNOTE.TXT section 4.6.9)."""
 _WINDOWS_SYSTEMS: Final = (0, 10, 11, 14)
 _CODE_PAGES: Final = (
     *("utf-8", "gb18030", "cp950", "cp932", "cp949", "cp874", "cp1258", "cp437", "cp850", "cp852", "cp866"),
     *("cp720", "cp737", "cp775", "cp855", "cp857", "cp862", "cp1250", "cp1251", "cp1252"),
 )
+"""A reading in one of these counts only if the metadata lists it."""
 _SYSTEM_FILES: Final = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
 _DEFAULT_GROUP: Final = re.compile(r"(.*/|)DEFAULT_GROUP/[^/]+\Z")
 _UNSAFE: Final = re.compile(r"\A/|\A[a-zA-Z]:|(\A|/)\.\./")
@@ -35,8 +30,6 @@ class Reading(NamedTuple):
     """A name with slashes."""
 
     name: str
-    is_guessed: bool = False
-    """It was read as GBK, which the archive does not confirm."""
     is_unknown: bool = False
     """Its encoding is unknown, so the name is garbled."""
 
@@ -47,17 +40,18 @@ def is_system_file(name: str) -> bool:
     return last in _SYSTEM_FILES or last.startswith("._")
 
 
-def list_readings(entry: "ZipInfo") -> Iterator[Reading]:
-    """Yield the possible names of an entry, the most likely one first."""
+def list_readings(entry: ZipInfo) -> Iterator[Reading]:
+    """Yield the possible names of an entry, first the one that counts without metadata."""
     name = entry.orig_filename
-    if entry.flag_bits & _UTF8_FLAG:
+    if entry.filename != ZipInfo(name).filename:  # zipfile has found it in the Unicode field of Info-ZIP
+        yield Reading(_tidy(entry.filename))
+        return
+    if entry.flag_bits & _UTF8_FLAG or name.isascii():
         yield Reading(_tidy(name))
         return
     raw = name.encode("cp437")  # reverses the decoding of zipfile
-    if stated := _read_unicode_path(entry.extra, raw) or (raw.isascii() and name):
-        yield Reading(_tidy(stated))
-        return
-    yield _guess(raw, is_from_windows=entry.create_system in _WINDOWS_SYSTEMS)
+    utf8 = "" if entry.create_system in _WINDOWS_SYSTEMS else _decode(raw, "utf-8")  # macOS and Linux set no flag
+    yield Reading(_tidy(utf8 or name), is_unknown=not utf8)
     for code_page in _CODE_PAGES:
         if text := _decode(raw, code_page):
             yield Reading(_tidy(text), is_unknown=True)
@@ -74,31 +68,7 @@ def _decode(raw: bytes, code_page: str) -> str:
     return ""
 
 
-def _read_unicode_path(extra: bytes, raw: bytes) -> str:
-    """Return the name in the extra field. Its checksum is wrong if a program has renamed the entry since."""
-    at, head = 0, struct.pack("<BL", 1, zlib.crc32(raw))
-    while at + 4 <= len(extra):
-        id, size = struct.unpack_from("<HH", extra, at)
-        field, at = extra[at + 4 : at + 4 + size], at + 4 + size
-        if id == _UNICODE_PATH and field.startswith(head):
-            return _decode(field[len(head) :] or raw, "utf-8")
-    return ""
-
-
-def _guess(raw: bytes, *, is_from_windows: bool) -> Reading:
-    """Choose between UTF-8 and GBK. Only the common characters of GBK count, because nearly any bytes are GBK."""
-    utf8, chinese = _decode(raw, "utf-8"), _decode(raw, "gb2312")
-    if utf8 and chinese:  # some short Chinese names are also valid UTF-8, with two bytes for each character
-        others = [each for each in utf8 if not each.isascii()]
-        has_signs = any(category(each)[0] not in "LM" for each in others)
-        if max(others) < "\u0800" and (is_from_windows or has_signs):
-            utf8 = ""
-    if utf8:
-        return Reading(_tidy(utf8))
-    return Reading(_tidy(chinese or raw.decode("cp437")), is_guessed=bool(chinese), is_unknown=not chinese)
-
-
-def find_folders(entries: "Sequence[ZipInfo]", metadata_names: Sequence[str]) -> list[str]:
+def find_folders(entries: Sequence[ZipInfo], metadata_names: Sequence[str]) -> list[str]:
     """Return the readings of the folder around the groups, each with its slash.
 
     An archive gets such a folder if a user packs the unpacked folder instead of its files.
@@ -121,7 +91,7 @@ def find_folders(entries: "Sequence[ZipInfo]", metadata_names: Sequence[str]) ->
     return [each for each in folders if not _UNSAFE.search(each)]
 
 
-def list_inner_readings(entry: "ZipInfo", folders: Collection[str]) -> Iterator[Reading]:
+def list_inner_readings(entry: ZipInfo, folders: Collection[str]) -> Iterator[Reading]:
     """Do as ``list_readings``, without the folder of ``find_folders``."""
     for each in list_readings(entry):
         name = each.name.removeprefix(next((folder for folder in folders if each.name.startswith(folder)), ""))
@@ -129,16 +99,16 @@ def list_inner_readings(entry: "ZipInfo", folders: Collection[str]) -> Iterator[
 
 
 def choose(readings: Iterable[Reading], find_listed: Callable[[str], str | None]) -> Reading:
-    """Return the reading that the metadata confirms, or else the most likely one.
+    """Return the reading that the metadata confirms, or else the first one.
 
     Args:
         find_listed: returns the spelling of a name in the metadata.
     """
-    likely = None
+    first = None
     for each in readings:
         if listed := find_listed(each.name):
             return Reading(listed)
-        likely = likely or each
-    assert likely, "each entry has a reading"
-    composed = normalize("NFC", likely.name)  # it also replaces rare Chinese characters, which must stay
-    return likely._replace(name=composed) if len(composed) < len(likely.name) else likely
+        first = first or each
+    assert first, "each entry has a reading"
+    composed = normalize("NFC", first.name)  # it also replaces rare Chinese characters, which must stay
+    return first._replace(name=composed) if len(composed) < len(first.name) else first

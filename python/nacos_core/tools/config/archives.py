@@ -78,17 +78,28 @@ def export(
 @command("import")
 @argument("file", type=kinds.PATH)
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
+@option("--names-encoding", metavar="NAME", help="encoding of file names that are not UTF-8, such as gbk")
 @consent_option
 @reviewed
 @in_group()
-def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
+def load(
+    out: Printer,
+    client: BlockingClient,
+    file: Path,
+    group: str,
+    policy: Policy,
+    names_encoding: str | None,
+    terms: Terms,
+) -> int:
     """Publish the configurations of an archive, all or nothing."""
     from nacos_core.domain.config.archive_names import is_system_file
     from nacos_core.results.config import BulkResult
 
     try:
         with out.progress("import") as bar:
-            change = client.config.import_archive(file, policy=policy, progress=bar, **terms)
+            change = client.config.import_archive(
+                file, policy=policy, names_encoding=names_encoding, progress=bar, **terms
+            )
         done = settle(out, client, change)
         outcome = describe_outcome(change)
         hint_at_undo(out, change)
