@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from typing import TYPE_CHECKING, Any, cast
 
 import httpx2  # a node imports it for the first request, within its timeout
@@ -100,14 +101,25 @@ async def test_without_allowed_networks_no_name_is_resolved() -> None:
 EVENTS = ": comment\r\n\r\nevent: a\ndata: 1\ndata:2\nid: 7\n\ndata\r\rdata: ü\r\n\r\nevent: no data\n\ndata: cut"
 
 
-async def read_events(sent: bytes, size: int) -> list[tuple[str, str]]:
+def open_events(sent: bytes, size: int):
     async def send_chunks():
         for at in range(0, len(sent), size):
             yield sent[at : at + size]
 
     answer = httpx2.Response(200, content=send_chunks(), request=httpx2.Request("GET", "http://127.0.0.1/"))
-    connection = _Connection(cast("httpx2.AsyncClient", None), "127.0.0.1", "")
-    return [(each.event, each.data) async for each in connection.events(answer)]
+    return _Connection(cast("httpx2.AsyncClient", None), "127.0.0.1", "").events(answer)
+
+
+async def read_events(sent: bytes, size: int) -> list[tuple[str, str]]:
+    return [(each.event, each.data) async for each in open_events(sent, size)]
+
+
+async def test_events_that_are_left_early_leave_no_generator_open(recwarn) -> None:
+    events = open_events(EVENTS.encode(), 1)
+    assert (await anext(events)).event == "a"
+    await events.aclose()
+    gc.collect()
+    assert [str(each.message) for each in recwarn] == []
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 1000])

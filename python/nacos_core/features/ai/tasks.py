@@ -186,11 +186,12 @@ class _Connection:
 
     async def read(self, answer: "httpx2.Response") -> AsyncGenerator[bytes]:
         """Yield the body of a response in chunks."""
-        async for chunk in answer.aiter_raw():
-            self._rest_bytes -= len(chunk)
-            if self._rest_bytes < 0:
-                raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
-            yield chunk
+        async with aclosing(answer.aiter_raw()) as chunks:
+            async for chunk in chunks:
+                self._rest_bytes -= len(chunk)
+                if self._rest_bytes < 0:
+                    raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
+                yield chunk
 
     async def events(self, answer: "httpx2.Response") -> AsyncGenerator[httpx2.ServerSentEvent]:
         """Yield the events of a response.
@@ -199,12 +200,17 @@ class _Connection:
         """
         import httpx2
 
-        limited = httpx2.Response(
-            200, headers={"Content-Type": _EVENTS}, content=self.read(answer), request=answer.request
-        )
-        async for event in httpx2.EventSource(limited, max_event_size=None):
-            if event.data:
-                yield event
+        chunks = self.read(answer)
+        limited = httpx2.Response(200, headers={"Content-Type": _EVENTS}, content=chunks, request=answer.request)
+        events = aiter(httpx2.EventSource(limited, max_event_size=None))
+        try:
+            async for event in events:
+                if event.data:
+                    yield event
+        finally:  # httpx2 closes its inner generators only at the end of their input
+            await chunks.aclose()
+            async for _ in events:
+                pass
 
 
 @asynccontextmanager
