@@ -1,9 +1,7 @@
 """Recognizes the files and folders that users have of a Nacos. Opens dumps, and names the right way for the others."""
 
 import bz2
-import codecs
 import gzip
-import io
 import lzma
 import zipfile
 import zlib
@@ -13,6 +11,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import IO, Any, Final
 
+from nacos_core.common.text_files import NotText, decode_chunks
 from nacos_core.errors import SettingsError
 
 _HEAD_BYTES: Final = 512
@@ -22,12 +21,6 @@ _PACKERS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"BZh": bz2.open,
     b"\xfd7zXZ\0": lzma.open,
     b"\x28\xb5\x2f\xfd": zstd.open,
-}
-_ENCODINGS: Final = {
-    codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
 }
 _RUNNING: Final = "and name its address, as in `nacos-core migrate http://127.0.0.1:8848`"
 _DERBY: Final = (
@@ -110,8 +103,8 @@ def _find_dump(path: Path, packed: zipfile.ZipFile) -> str | None:
 
 
 @contextmanager
-def open_dump(path: Path) -> Iterator[IO[str]]:
-    """Open the text of a dump, which may be compressed.
+def open_dump(path: Path, chunk_bytes: int) -> Iterator[Iterator[str]]:
+    """Open the text of a dump, which may be compressed, in chunks. Line ends stay, because contents contain them.
 
     Raises:
         SettingsError: the file is something else, or reading it fails. The message says what to do.
@@ -131,12 +124,7 @@ def open_dump(path: Path) -> Iterator[IO[str]]:
             raise SettingsError(f"{path} {advice.format(path=path)}")
         if head[257:262] == b"ustar":
             raise SettingsError(f"{path} is a tar archive: unpack it, and name the dump or the folder in it")
-        encoding = _by_start(_ENCODINGS, head)
-        if not encoding and b"\0" in head[:8]:
-            raise SettingsError(f"{path} is no dump, or UTF-16 without a byte-order mark: save a dump as UTF-8")
-        # Line ends stay as they are: contents may contain them. Other tables may have binary values.
-        errors = "surrogateescape" if encoding in (None, "utf-8-sig") else "strict"
-        yield io.TextIOWrapper(file, encoding or "utf-8", errors, newline="")
+        yield decode_chunks(iter(lambda: file.read(chunk_bytes), b""))
 
 
 def _peek(file: IO[bytes]) -> bytes:
@@ -153,8 +141,8 @@ def _by_start(choices: dict[bytes, Any], head: bytes) -> Any:
 def _explain_errors(path: Path) -> Iterator[None]:
     try:
         yield
-    except UnicodeDecodeError as error:
-        raise SettingsError(f"{path} is not {error.encoding}, though it starts so: save it as UTF-8") from None
+    except NotText as error:
+        raise SettingsError(f"{path} is {error}") from None
     except EOFError:
         raise SettingsError(f"{path} ends within its compressed data: the dump is not complete") from None
     # zipfile raises RuntimeError for encrypted files and for unknown compressions.

@@ -36,9 +36,9 @@ def read_rows(
         tempfile.TemporaryDirectory(prefix="nacos-core-migrate-") as folder,
         closing(open_storage(f"{folder}/script.db")) as db,
     ):
-        with open_dump(path) as file:
+        with open_dump(path, _CHUNK_CHARACTERS) as chunks:
             try:
-                splitter = Splitter(file, dialect, _CHUNK_CHARACTERS)
+                splitter = Splitter(chunks, dialect, _CHUNK_CHARACTERS)
                 script = Script(splitter, db, tables)
                 script.run()
             except Unreadable as error:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.client.administration.ai_files import Selection
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import InvalidParameter, SettingsError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -57,6 +57,14 @@ def test_secrets_are_skipped_without_any_gitignore(tmp_path: Path) -> None:
 def test_patterns_mean_what_they_mean_to_git(tmp_path: Path, rules: str, ignored: list[str], sent: list[str]) -> None:
     selection = select(tmp_path, {".gitignore": rules} | dict.fromkeys(ignored + sent, ""))
     assert (others(selection), "SKILL.md" in selection.files) == (sorted(sent), True)
+
+
+def test_rules_that_powershell_wrote_count(tmp_path: Path) -> None:
+    (tmp_path / ".gitignore").write_bytes("说明\r\n".encode("utf-16"))
+    assert others(select(tmp_path, {"说明": "", "a": ""})) == ["a"]
+    (tmp_path / ".gitignore").write_bytes("secret\r\n".encode("utf-16-le"))
+    with pytest.raises(SettingsError, match=r"\.gitignore is not UTF-8.*Save it as UTF-8"):
+        select(tmp_path, {})
 
 
 def test_rules_come_from_the_user_the_repository_and_each_folder(tmp_path: Path) -> None:

@@ -21,6 +21,7 @@ TESTS = {
     "bcrypt": "test_auth.py",
     "cryptography": "test_certificates.py",
     "dnspython": "test_dns_answers.py",
+    "dulwich": "test_ai_files.py",
     "h2": "test_grpc_engine.py test_client_bursts.py",
     "httpx": "test_secure_calls.py",
     "httpx2": "test_http_connections.py test_outbound.py",
@@ -39,6 +40,7 @@ TESTS = {
     "pyyaml": "test_settings_files.py",
     "requests": "test_service_calls.py",
     "trio": "test_descriptors.py",
+    "webencodings": "test_text_files.py",
 }
 """The names of the files that test the use of each dependency."""
 UNTESTED = {"python-ldap"}  # it has no wheels

@@ -11,7 +11,7 @@ from support.patience import PATIENCE_S
 
 HTTP = {"httpx2", "httpcore2", "http.client", "trio"}
 """httpx2 imports the others wherever they are installed."""
-HEAVY = {*HTTP, "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "sqlite3"}
+HEAVY = {*HTTP, "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "dulwich", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "seeds", "tools.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.tools.config.edit"}
 PROGRAM = """

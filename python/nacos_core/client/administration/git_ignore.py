@@ -1,31 +1,19 @@
 """Tells which files Git ignores, without Git, and also outside a repository (see the manual page gitignore)."""
 
+import io
 import os
 import re
-from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from nacos_core.common.text_files import from_system
+from nacos_core.common.text_files import NotText, decode_chunks, from_system
+from nacos_core.errors import SettingsError
 from nacos_core.system.platforms import PLATFORM
 
-_CLASSES: Final = {
-    "alnum": "a-zA-Z0-9",
-    "alpha": "a-zA-Z",
-    "blank": r" \t",
-    "digit": "0-9",
-    "lower": "a-z",
-    "space": r"\s",
-    "upper": "A-Z",
-    "xdigit": "0-9a-fA-F",
-}
-_FLAGS: Final = re.DOTALL | (re.IGNORECASE if PLATFORM.has_windows_names else re.NOFLAG)
-"""Git sets ``core.ignoreCase`` on Windows."""
-_split_pattern = re.compile(r"(?<![^/])\*{2,}(?:/|\Z)|\*+|\[[!^]?+\]?+(?>\[:\w+:\]|\\.|[^\]])*+\]|\\.|.").findall
-_split_set = re.compile(r"\[:(\w+):\]|(\\?.)(?:-(\\?.))?").findall
-_find_pattern = re.compile(r"(?:\\.|[^ ]| +(?=[^ ]))*").match
-"""Spaces at the end count only after a backslash."""
+if TYPE_CHECKING:
+    from dulwich.ignore import Pattern
+
 _find_excludes_file = re.compile(r'^\s*excludesfile\s*=\s*"?(.*?)"?\s*$', re.IGNORECASE | re.MULTILINE).findall
 
 
@@ -33,14 +21,19 @@ class Rule(NamedTuple):
     """One line of a ``.gitignore``."""
 
     source: Path
-    pattern: re.Pattern[str]
-    """For absolute paths."""
-    is_for_folders: bool
-    ignores: bool
+    folder: Path
+    """The absolute folder to which the pattern is relative."""
+    pattern: Pattern
+
+    @property
+    def ignores(self) -> bool:
+        """Whether it ignores its matches. Otherwise it takes them back."""
+        return self.pattern.is_exclude
 
     def matches(self, path: Path, *, is_folder: bool) -> bool:
         """Return whether it names this path itself. Git never looks into an ignored folder."""
-        return (is_folder or not self.is_for_folders) and bool(self.pattern.fullmatch(from_system(path.as_posix())))
+        name = from_system(path.relative_to(self.folder).as_posix())
+        return self.pattern.matches(name.encode(errors="surrogateescape"), is_folder)
 
 
 def find_source(rules: list[Rule], path: Path, *, is_folder: bool) -> Path | None:
@@ -80,11 +73,14 @@ def read_rules(folder: Path, source: Path | None = None) -> list[Rule]:
     source = source or folder / ".gitignore"
     if not source.is_file():
         return []
-    content = source.read_bytes()
-    is_wide = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # PowerShell writes it; its author means the same
-    text = content.decode("utf-16" if is_wide else "utf-8-sig", "replace" if is_wide else "surrogateescape")
-    found = (_find_pattern(line) for line in text.replace("\r\n", "\n").split("\n") if not line.startswith("#"))
-    return [_parse(each[0], folder, source) for each in found if each and each[0].strip("!/")]
+    from dulwich.ignore import IgnoreFilter, read_ignore_patterns
+
+    try:  # Git cannot read the UTF-16 of PowerShell, but its author means the same
+        content = "".join(decode_chunks([source.read_bytes()])).encode(errors="surrogateescape")
+    except NotText as error:
+        raise SettingsError(f"{source} is {error}") from None
+    found = IgnoreFilter(read_ignore_patterns(io.BytesIO(content)), ignorecase=PLATFORM.has_windows_names)
+    return [Rule(source, folder, each) for each in found.patterns]
 
 
 def read_outer_rules(folder: Path) -> list[Rule]:
@@ -119,35 +115,3 @@ def _find_user_file(root: Path | None) -> Path:
         with suppress(OSError):
             *_, found = found, *_find_excludes_file(os.fsdecode(each.read_bytes()))
     return Path(os.path.expanduser(found))
-
-
-def _parse(line: str, folder: Path, source: Path) -> Rule:
-    pattern = line.removeprefix("!").removesuffix("/")
-    start = re.escape(from_system(folder.as_posix()).rstrip("/")) + ("/" if "/" in pattern else "/(?:.*/)?")
-    expression = start + "".join(_translate(pattern.removeprefix("/")))
-    return Rule(source, re.compile(expression, _FLAGS), line.endswith("/"), not line.startswith("!"))
-
-
-def _translate(pattern: str) -> Iterator[str]:
-    parts = _split_pattern(pattern)
-    for place, part in enumerate(parts):
-        if part.startswith("**") and part.endswith("/"):
-            yield "(?:.*/)?"
-        elif part.startswith("*"):
-            is_all_below = len(part) > 1 and place == len(parts) - 1 and (place == 0 or parts[place - 1].endswith("/"))
-            yield ".+" if is_all_below else "[^/]*"
-        elif part == "?":
-            yield "[^/]"
-        elif part in ("[", "\\"):  # such a pattern is invalid, and matches nothing
-            yield "(?!)"
-        else:
-            yield _translate_set(part[1:-1]) if part.startswith("[") else re.escape(part[-1])
-
-
-def _translate_set(text: str) -> str:
-    is_negated = text.startswith(("!", "^"))
-    members = ""
-    for name, first, last in _split_set(text[is_negated:]):
-        members += _CLASSES.get(name, "") if name else re.escape(first[-1])
-        members += f"-{re.escape(last[-1])}" if last and last[-1] > first[-1] else ""
-    return f"(?!/)[{'^' if is_negated else ''}{members}]" if members else "(?!)"

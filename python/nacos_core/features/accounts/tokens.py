@@ -1,6 +1,6 @@
 """Tokens of logins: JWT (RFC 7519), signed with HMAC-SHA256 and a key of the cluster.
 
-This module does not use a JWT library, because the safe subset is small. It accepts only its own tokens: the header
+docs/development/dependencies.md says why no library does this. The module accepts only its own tokens: the header
 must equal ``_HEADER`` byte for byte, so there is no algorithm to negotiate and no header to interpret.
 """
 

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import IO, Final, NamedTuple
+from typing import Final, NamedTuple
 
 MYSQL: Final = "mysql"
 POSTGRESQL: Final = "postgresql"
@@ -67,9 +67,9 @@ _QUOTED: Final = {
 class Splitter:
     """The statements of a file."""
 
-    def __init__(self, file: IO[str], dialect: str, chunk_characters: int) -> None:
-        self._file, self._chunk_characters = file, chunk_characters
-        self._text = file.read(chunk_characters)
+    def __init__(self, chunks: Iterator[str], dialect: str, chunk_characters: int) -> None:
+        self._chunks, self._chunk_characters = chunks, chunk_characters
+        self._text = self._read(chunk_characters)
         self._at = 0
         """Start of the current statement."""
         self._line = 1
@@ -200,6 +200,14 @@ class Splitter:
         self._line += self._text.count("\n", self._at, to)
         self._at = to
 
+    def _read(self, count_min: int) -> str:
+        """Return at least ``count_min`` characters, or the rest of the file."""
+        parts = []
+        while count_min > 0 and (chunk := next(self._chunks, "")):
+            parts.append(chunk)
+            count_min -= len(chunk)
+        return "".join(parts)
+
     def _read_more(self) -> bool:
         """Drop the text before the current statement and read more. Return False at the end of the file."""
         if self._is_at_end:
@@ -207,7 +215,7 @@ class Splitter:
         rest = self._text[self._at :]
         if len(rest) > STATEMENT_CHARACTERS_MAX:
             raise Unreadable(f"has a statement of over {STATEMENT_CHARACTERS_MAX} characters in line {self._line}")
-        more = self._file.read(max(self._chunk_characters, len(rest)))
+        more = self._read(max(self._chunk_characters, len(rest)))
         self._is_at_end = not more
         self._text, self._at = rest + more, 0
         return True
