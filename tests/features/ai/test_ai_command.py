@@ -196,7 +196,7 @@ def test_names_and_texts_are_utf_8_in_an_ascii_locale(server: nacos_core.testing
         return os.fsdecode(path.encode())
 
     server.reset()
-    files = {"SKILL.md": SKILL, ".gitignore": "/草稿?".encode(), "说明/é.md": b"sent", "草稿一": b"ignored"}
+    files = {"SKILL.md": SKILL, ".gitignore": "/草稿*".encode(), "说明/é.md": b"sent", "草稿一": b"ignored"}
     write(tmp_path / on_disk("技能"), {on_disk(path): content for path, content in files.items()})
     published = json.loads(run("publish skill 技能 -m 第一版 --json"))
     assert (published["files"], list(published["skipped"])) == ([".gitignore", "SKILL.md", "说明/é.md"], ["草稿一"])

@@ -47,6 +47,7 @@ def test_secrets_are_skipped_without_any_gitignore(tmp_path: Path) -> None:
     [
         ("*.log\n!keep.log", ["a.log", "b/a.log"], ["keep.log", "a.logs"]),
         ("/a\nb/c", ["a", "b/c"], ["b/a", "d/b/c"]),
+        ("a?\nb???", ["a1", "b一"], ["a一"]),  # Git counts bytes
         ("out/\n!out/keep", ["out/keep", "b/out/a"], ["c/out"]),
         ("*\n!*/\n!*.txt", ["a/b.py"], ["a/b.txt"]),
         ("a/**\n!a/keep\n**/b/c\nd/**/e", ["a/x/y", "x/b/c", "d/e", "d/x/y/e"], ["a/keep", "x/d/e"]),
