@@ -165,6 +165,12 @@ def catch_up_and_edit(client):
     exported_with("configs/k.yaml", KEYS.replace("5", "60"))(client)
 
 
+def catch_up_and_check_out(client):
+    fix_on_server(client)
+    put("configs/k.yaml", mine := KEYS + "mine: 1\n")
+    exported_with("configs/k.yaml", mine)(client)
+
+
 def reverting_apply(client):
     port = int(client.server.rpartition(":")[2])
     revision = call_http(port, "GET", "/nacos/v3/console/cs/config/version", name("k.yaml")).json["data"]["revision"]
@@ -226,6 +232,14 @@ MISTAKES = {
         "invalid-syntax", "s.yaml", BROKEN, prepare=lambda it: it.config.publish("s.yaml", KEYS, type="text")
     ),
     "repeated-json-key": whole("invalid-syntax", "a.json", '{"pool": 5, "pool": 50}'),
+    "missing-spaces": whole("loses-keys", "n.yaml", "spring:\n  datasource:\n    url:jdbc:h2:mem\n    username:root\n"),
+    "properties-in-yaml": whole("loses-keys", "k.yaml", "db.url=x\ndb.user=y\n"),
+    "only-comments": whole("loses-keys", "p.properties", "# nothing\n# here\n"),
+    "merge-conflict": whole("conflict-marks", "p.properties", "<<<<<<< HEAD\na=1\n=======\na=2\n>>>>>>> x\n"),
+    "emptied-key": key("empties", "name", "", lambda it: it.keys.set("k.yaml", "name", "shop"))._replace(
+        line="config key set k.yaml name ''"
+    ),
+    "emptied-value": value("empties", "host", "")._replace(prepare=lambda it: it.values.set("host", "db1")),
     "unfilled-reference": whole("unfilled-reference", "db.yaml", REFERRING),
     "plain-cipher": whole("unencrypted", "cipher-aes-db.yaml", KEYS),
     "schema-for-text": whole(
@@ -246,6 +260,7 @@ MISTAKES = {
     "import-of-decrypted-file": archive("unencrypted", {"a.yaml": KEYS, "cipher-aes-z.yaml": KEYS}),
     "import-without-a-file": archive("omits-files", {"a.yaml": KEYS}, ["loose.yaml"]),
     "apply-after-fix": folder("undoes-change", fix_on_server, reverting_apply),
+    "apply-of-file-from-before-export": folder("undoes-change", catch_up_and_check_out),
     "apply-after-set-back": folder("undoes-change", set_back_on_server),
     "apply-after-export-elsewhere": folder("undoes-change", fix_and_export_elsewhere),
     "apply-of-new-folder": folder("undoes-change", lambda it: put("configs/k.yaml", "pool: 1\n")),

@@ -149,7 +149,8 @@ def test_one_line_replaces_other_settings_only_with_consent(server, old, new, as
     done = type_in(line, "n\n")
     assert (server.config.get("a").text, "config key set a" in done.err) == (old if asks else new, asks)
     assert ("config key set a" in run(line, int(asks)), server.config.get("a").text) == (asks, old if asks else new)
-    assert ("config key set a" in run(f"{line} --yes"), server.config.get("a").text) == (False, new)
+    assert ("config key set a" in run(f"{line} --yes", int(asks))) == asks
+    assert ("config key set a" in run(f"{line} --force"), server.config.get("a").text) == (False, new)
 
 
 def test_search_shows_masked_lines_and_other_uses(server):

@@ -240,5 +240,5 @@ def test_drift_in_one_group_suggests_no_export_over_the_others(prod):
 
 def test_scheduled_edit_names_an_earlier_schedule(prod, monkeypatch):
     monkeypatch.setenv("VISUAL", "true")
-    type_in(f"config set a.yaml 'pool: 12' --at {LATER} --yes")
+    type_in(f"config set a.yaml 'pool: 12' --at {LATER} --force")
     assert "change-2 changes a.yaml before" in type_in(f"config edit a.yaml --at {LATER}").err

@@ -11,6 +11,8 @@ import msgspec
 type ObjectionCode = Literal[
     "invalid-syntax",
     "unchecked",
+    "loses-keys",
+    "conflict-marks",
     "unfilled-reference",
     "replaces-content",
     "file-name",
@@ -30,6 +32,7 @@ type ObjectionCode = Literal[
     "other-spelling",
     "still-used",
     "filled-in",
+    "empties",
     "undoes-change",
     "ends-change",
     "revives-change",

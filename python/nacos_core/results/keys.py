@@ -23,6 +23,7 @@ WarningCode: TypeAlias = Literal[
     "overridden",
     "still-used",
     "filled-in",
+    "empties",
     "item-exists",
     "meeting",
     "other",

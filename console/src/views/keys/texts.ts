@@ -79,6 +79,7 @@ export const t = textsOf({
   similarKey: ["{key} is a new key, and resembles {other}.", "{key} 是新配置项，与 {other} 相似。"],
   staysText: ["{key} looks like a {resembles}, but applications will get a text.", "{key} 看起来是{resembles}，但应用将得到文本。"],
   stillUsed: ["{key} is removed, but is still used by {others}.", "{key} 将被删除，但 {others} 仍在引用它。"],
+  empties: ["{key} becomes empty.", "{key} 将变为空。"],
   filledIn: ["The value of {key} uses a variable that this file lacks. python-dotenv replaces it, with nothing unless the environment has it.", "{key} 的值引用了此文件中没有的变量。python-dotenv 会替换它；若环境中也没有，则替换为空。"],
   storeAs: ["Store as {type}", "存为{type}"],
   text: ["Text", "文本"],

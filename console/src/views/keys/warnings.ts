@@ -19,6 +19,7 @@ const TEXTS = {
   "overridden": "overridden",
   "still-used": "stillUsed",
   "filled-in": "filledIn",
+  "empties": "empties",
   "item-exists": "itemExists",
   // The dialog and the receipt word meetings themselves.
   "meeting": undefined,

@@ -8,12 +8,15 @@ import { t } from "./texts";
 
 /** By the code, and by the argument `kind` if there is one. */
 const TEXTS = {
+  "conflict-marks": "conflictMarks",
   "doubtful-secret-braces": "doubtfulSecretBraces",
   "doubtful-secret-space": "doubtfulSecretSpace",
+  "empties": "empties",
   "ends-change": "endsChange",
   "file-name": "fileName",
   "has-listeners": "hasListeners",
   "invalid-syntax": "invalidSyntax",
+  "loses-keys": "losesKeys",
   "not-atomic": "notAtomic",
   "omits-files": "omitsFiles",
   "overtaken": "overtaken",

@@ -1,6 +1,7 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  conflictMarks: ["{name} has the marks of a merge conflict.", "{name} 含有合并冲突标记。"],
   doubtfulSecretBraces: [
     "Spring takes a part of the secret {name} for a placeholder or an expression. Choose one without braces.",
     "Spring 会把敏感值 {name} 的一部分当作占位符或表达式。请使用不含花括号的值。",
@@ -9,10 +10,12 @@ export const t = textsOf({
     "The secret {name} begins or ends with white space, which nobody can see later.",
     "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",
   ],
+  empties: ["{name} becomes empty.", "{name} 将变为空。"],
   endsChange: ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
   fileName: ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
   hasListeners: ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
   invalidSyntax: ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  losesKeys: ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
   notAtomic: [
     "This is too large to be written all or nothing, so a failure could stop it halfway.",
     "内容过多，无法一次性全部写入，出错时可能只完成一部分。",

@@ -295,7 +295,7 @@ class Configurations(ConfigClient):
         """Write all namespaces, or one, as files for ``apply``. ``prune`` deletes the files that the server lacks.
 
         Raises:
-            ConfigRefused: the folder would get a password, and ``reveal`` is not set. Nothing was written.
+            ConfigRefused: the folder would get a password without ``reveal``, or lose work that Git does not have.
         """
         from nacos_core.client.administration.folders.export import export
 

@@ -262,6 +262,7 @@ async def _object_to_content(key: Key, type: str, wanted: Publication, old: str)
     from nacos_core.client.administration.folders.validation import find_syntax_error  # it takes long to import
 
     found = [] if wanted.cas_md5 else list(objections.object_to_line(key, type, wanted.content, old))
+    found += objections.object_to_conflict(key, wanted.content, old)
     if wanted.content != old and (why := await find_syntax_error(type, wanted.content)):
         found.append(objections.object_to_syntax(key, type, why))
     if wanted.schema:

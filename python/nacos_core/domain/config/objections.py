@@ -17,6 +17,7 @@ ENCRYPTED_PREFIX: Final = "cipher-"
 """Clients with an encryption plugin encrypt the configurations whose data id starts with it."""
 LINE_BYTES_MAX: Final = 4096
 """Nobody types a longer line."""
+CONFLICT_MARKS: Final = re.compile(r"^<{7} .*$\n(?:(?!<{7} ).*\n)*?>{7} ", re.MULTILINE)
 
 _RELATIVE_PATH: Final = re.compile(r"@?\.\.?[/\\]\S+|@[\w/~-]\S*\.[a-z]+")
 """The at sign is how curl names a file."""
@@ -67,6 +68,13 @@ def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
         text = f"{key[2]} is no template, so clients would get {reference} as it is written"
         remedy = "--values fills it in, and --no-values keeps the text (in a folder: `values: true` or `false`)"
         yield Objection("unfilled-reference", text, remedy, "/".join(key), {"reference": reference})
+
+
+def object_to_conflict(key: Key, new: str, old: str) -> Iterator[Objection]:
+    """Object to the marks of a merge conflict that ``old`` did not have. In properties they are no error of syntax."""
+    if CONFLICT_MARKS.search(new) and not CONFLICT_MARKS.search(old):
+        text = f"{key[2]} has the marks of a merge conflict"
+        yield Objection("conflict-marks", text, "keep the right lines between <<<<<<< and >>>>>>>", "/".join(key))
 
 
 def object_to_plain_text(key: Key) -> Iterator[Objection]:

@@ -9,12 +9,15 @@ from nacos_core.formats.masking import hiding
 
 
 def object_to_value(values: Values, change: ValueChange, *, is_typed: bool) -> Iterator[Objection]:
-    """Object to a password that would be a plain value, and to a secret that applications may read differently.
+    """Object to an emptied value, to a password in a plain one, and to a secret that applications may misread.
 
     Args:
         is_typed: a person has given the text. Otherwise clients have it already.
     """
     name, text, old = change.name, change.text, values.get(change.reference)
+    if text == "" and is_typed and old is not None and old.current.text:
+        why = f"the value {name} would become empty"
+        yield Objection("empties", why, "check that the variable of your shell is set", change.reference)
     if not text:
         return
     if not change.is_secret:

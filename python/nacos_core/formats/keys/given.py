@@ -148,6 +148,9 @@ class Given:
             warning = f"{self._key} keeps the line break at its end, which shells drop: --as text removes it"
             self.warnings.append(KeyWarning("line-break-kept", warning, self._key, instead="text"))
             return old
+        if self._spelling == "auto" and old.text and not text:
+            warning = f"{self._key} would become empty: check that the variable of your shell is set, or add --as text"
+            self.warnings.append(KeyWarning("empties", warning, self._key, needs_consent=True))
         if not self._outline.has_types:
             self._compare_looks(old.text)
         elif self._spelling == "auto":

@@ -147,6 +147,7 @@ class Command(_Program):
         name = ctx.command_path.removeprefix("nacos-core ").replace("changes list", "changes")
         out = Printer(name, is_json=ctx.params.pop("json", False))
         out.is_stream = self.is_endless
+        out.never_asks = ctx.params.pop("never_asks", False)
         work = partial(ctx.invoke, self.callback, out, **ctx.params)
         return run_reporting_errors(out, work, ctx.params, is_endless=self.is_endless)
 

@@ -37,6 +37,7 @@ class Printer:
         self.is_json = is_json
         self.is_stream = False
         """The command prints several results, so each JSON value takes one line."""
+        self.never_asks = False
         self.target = Target()
         """The commands in its sentences repeat this target. Contents, tables and JSON stay as they are."""
         self.has_old_data = False

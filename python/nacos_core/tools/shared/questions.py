@@ -21,14 +21,17 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.terms import Force
     from nacos_core.tools.shared.printer import Printer
 
-yes_option: Final = flag("-y", "--yes", help="do not ask in a terminal; objections still need --force")
+_YES_HELP: Final = "do not ask in a terminal; objections still need --force"
+yes_option: Final = flag("-y", "--yes", help=_YES_HELP)
 """For a command that always asks. Pipelines give it with every run, so it must not confirm a mistake."""
+quiet_option: Final = flag("-y", "--yes", "never_asks", help=_YES_HELP)
+"""For any other command: an objection then fails, as in a script. The printer takes this option."""
 _QUESTION: Final = "Go on all the same?"
 
 
 def should_ask(out: Printer, yes: bool) -> bool:
     """Return whether a person would see a question. A script that captures its errors may still have their keyboard."""
-    return not yes and out.can_ask() and sys.stderr.isatty()
+    return not (yes or out.never_asks) and out.can_ask() and sys.stderr.isatty()
 
 
 @contextmanager

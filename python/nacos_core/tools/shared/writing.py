@@ -12,7 +12,7 @@ from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, STEPS_DEFA
 from nacos_core.common.text_files import from_system
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import check_choice, combine, flag, option
-from nacos_core.tools.shared.questions import choose_force
+from nacos_core.tools.shared.questions import choose_force, quiet_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -40,7 +40,7 @@ _STEPS: Final = {
 message_option: Final = option("-m", "--message", default="", help="reason for the change, for the history")
 _FORCE_HELP: Final = "confirm the objections to this write (docs/reference/objections.md)"
 force_option: Final = flag("--force", help=_FORCE_HELP)
-consent_option: Final = flag("-y", "--yes", "--force", "force", help=_FORCE_HELP)
+consent_option: Final = combine(force_option, quiet_option)
 """For a command whose only questions are objections."""
 wait_option: Final = flag("--wait", help="follow the change through its review, time and steps")
 

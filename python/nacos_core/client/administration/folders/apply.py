@@ -176,7 +176,7 @@ class Run:
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
         outlook = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
-        drift = await config_drift.find_drift(server, found, exports.read(self._root), is_author=terms is not None)
+        drift = await config_drift.find_drift(server, found, exports.Reach(folder), is_author=terms is not None)
         of_changes = [each for each in outlook.objections if each.code == "ends-change"]
         drift = drift._replace(ended=[each.arguments["id"] for each in of_changes])
         if drift.is_doubtful and self._scope.get("accept_drift", "").strip() == drift.code:

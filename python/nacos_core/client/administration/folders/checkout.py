@@ -94,13 +94,18 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
                 yield f"{path} is in Git, but a sparse checkout has left it out"
 
 
+def list_uncommitted(root: Path) -> set[Path]:
+    """Return the files of a folder whose contents Git could not bring back, except for those that it ignores."""
+    return _list_tracked(root, "--modified --others --exclude-standard", b"") - {root}
+
+
 def _find_repository(path: Path) -> Path | None:
     return next((each for each in (path, *path.parents) if (each / ".git").exists()), None)
 
 
-def _list_tracked(root: Path, option: str, start: bytes) -> set[Path]:
-    """Return the files whose lines have this start in the output of ``git ls-files`` with an option."""
-    command = ["git", "-c", "core.fsmonitor=false", "ls-files", option, "-z"]
+def _list_tracked(root: Path, options: str, start: bytes) -> set[Path]:
+    """Return the files whose lines have this start in the output of ``git ls-files`` with options."""
+    command = ["git", "-c", "core.fsmonitor=false", "ls-files", *options.split(), "-z"]
     try:
         listed = subprocess.run(command, cwd=root, capture_output=True, timeout=_GIT_SECONDS, check=False).stdout
     except FileNotFoundError, PermissionError:  # this user has no Git, so it has not made this folder

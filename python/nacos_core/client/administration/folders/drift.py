@@ -1,7 +1,7 @@
 """The changes on the server that a plan would undo: those since the last apply of a folder (docs/reference/git.md)."""
 
 import hashlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import msgspec
@@ -64,11 +64,11 @@ class Drift(NamedTuple):
         return FoundDrift(not self.obstacle, items, self.code if self.is_doubtful else None)
 
 
-async def find_drift(server: AnyServer, plan: Plan, exports: Mapping[str, str], *, is_author: bool) -> Drift:
+async def find_drift(server: AnyServer, plan: Plan, exports: Callable[[Key], str], *, is_author: bool) -> Drift:
     """Ask the server about all versions that a plan has read.
 
     Args:
-        exports: the positions of the folder's last exports, by their namespaces.
+        exports: returns the position at which an item was exported into the folder.
         is_author: this user applies the plan. A pipeline plans as another user, so only then do users count.
     """
     if not server.is_own:
@@ -109,7 +109,7 @@ def list_removed(plan: Plan) -> dict[Key, str]:
 
 async def confirm(server: AnyServer, revisions: dict[Key, str]) -> None:
     """Let the server record that the folder has these versions."""
-    for body in _encode_parts(revisions, {}):
+    for body in _encode_parts(revisions, lambda key: ""):
         await server.admin.send_json(f"{APPLY_PATH}/confirm", {}, body)
 
 
@@ -121,10 +121,8 @@ def _list_steps(plan: Plan) -> dict[Key, tuple[Action, str]]:
     return steps
 
 
-def _encode_parts(revisions: dict[Key, str], exports: Mapping[str, str]) -> Iterator[bytes]:
-    items = [
-        _name(key) | {"revision": revision, "exported": exports.get(key[0], "")} for key, revision in revisions.items()
-    ]
+def _encode_parts(revisions: dict[Key, str], exports: Callable[[Key], str]) -> Iterator[bytes]:
+    items = [_name(key) | {"revision": revision, "exported": exports(key)} for key, revision in revisions.items()]
     for first in range(0, len(items), CHANGES_COUNT_MAX):
         yield msgspec.json.encode(items[first : first + CHANGES_COUNT_MAX])
 

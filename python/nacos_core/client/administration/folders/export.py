@@ -24,6 +24,7 @@ from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
 from nacos_core.domain.config import archive, metadata_yaml
+from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.domain.config.attributes import by_api_name
 from nacos_core.errors import ConfigRefused, InvalidParameter
 from nacos_core.formats.masking import hiding
@@ -71,6 +72,8 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
         await _record_reveal(server, read)
     else:
         _refuse_passwords(folder, read)
+    notes, (old, new) = exports.read(root), _pair_texts(folder, read, prunes=prunes)
+    _refuse_losses(folder, {key: old[key] for key in exports.list_differing(old, new)}, notes)
 
     count = 0
     for namespace, current in read.configs.items():
@@ -81,8 +84,30 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
         is_complete &= _write_common(server, folder, base, read.configs, prunes=prunes)
     if position and is_complete:
         equal = (each for each in read.values if prunes or not _has_leftovers(folder, each, read))
-        exports.note(root, dict.fromkeys(equal, position))
+        notes.positions |= dict.fromkeys(equal, position)
+    notes.add(old, new)
+    exports.write(root, notes)
     return ExportedFolder(list(read.configs), count, is_complete)
+
+
+def _pair_texts(folder: SeedFolder, read: _Read, *, prunes: bool) -> tuple[dict[Key, str], dict[Key, str]]:
+    """Return the texts of the folder that the export reaches, and those of the server."""
+    new = {key: each.config.content for current in read.configs.values() for key, each in current.items()}
+    new |= {(id, VALUE_GROUP, name): it.text or "" for id, named in read.values.items() for name, it in named.items()}
+
+    def is_reached(key: Key) -> bool:
+        return key in new or (prunes and key[0] in (read.values if key[1] == VALUE_GROUP else read.configs))
+
+    return {key: text for key, text in exports.list_texts(folder).items() if is_reached(key)}, new
+
+
+def _refuse_losses(folder: SeedFolder, replaced: dict[Key, str], notes: exports.Notes) -> None:
+    """Whoever exports a change of the server often has other work in the folder."""
+    edited = (key for key, text in replaced.items() if not notes.is_written(key, text))
+    paths = {folder.value_paths[key[0]] if key[1] == VALUE_GROUP else folder.paths[key] for key in edited}
+    if paths and (lost := sorted(map(str, paths & checkout.list_uncommitted(folder.path)))):
+        why = f"the export would replace or delete work that Git does not have: {name_some(lost)}"
+        raise ConfigRefused(f"nothing was written, because {why}. Commit or stash it, or export into another folder")
 
 
 def _has_leftovers(folder: SeedFolder, namespace: str, read: _Read) -> bool:

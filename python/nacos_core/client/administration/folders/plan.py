@@ -27,6 +27,7 @@ from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
+from nacos_core.domain.config.objections import CONFLICT_MARKS
 from nacos_core.domain.config.rules import read_values
 from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import SettingsError
@@ -54,7 +55,7 @@ REGISTRY_GROUPS: Final = frozenset(
 """The AI registry stores resources here that programs release at any time, so no folder has them all."""
 _MASKED: Final = f"has {hiding.MASK} instead of a secret: it was copied while secrets were hidden"
 _LEFTOVERS: Final = {
-    "has the marks of a merge conflict": re.compile(r"^<{7} .*$\n(?:(?!<{7} ).*\n)*?>{7} ", re.M),
+    "has the marks of a merge conflict": CONFLICT_MARKS,
     "is a pointer of Git LFS, not its content": re.compile(r"\Aversion https://git-lfs\."),
 }
 

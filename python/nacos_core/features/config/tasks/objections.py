@@ -89,6 +89,9 @@ class Objector:
                 yield from objections.object_to_line(
                     edit.key, new.type, new.content.decode(), before, may_view=is_visible
                 )
+            if b"<<<<<<< " in new.content:
+                before = old.text if old and is_visible else ""
+                yield from objections.object_to_conflict(edit.key, new.content.decode(), before)
             if b"${{" in new.content and not new.is_template and not _is_marked_plain(request, edit):
                 plain = old.text if old and is_visible and not old.values else ""
                 yield from objections.object_to_references(edit.key, new.content.decode(), plain)

@@ -1,4 +1,4 @@
-"""Objects to contents that do not parse, whatever ``--config-validation`` says.
+"""Objects to contents that do not parse or have lost their keys, whatever ``--config-validation`` says.
 
 A running application often ignores such a version and stays healthy. Its next start fails.
 """
@@ -14,11 +14,11 @@ from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator
-from nacos_core.formats import yaml_values  # noqa: F401 - the check would import both later, perhaps after an upgrade
+from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
-from nacos_core.formats.validation import yaml_rules  # noqa: F401
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
+from nacos_core.formats.validation.slips import find_slip
 from nacos_core.server.authorization import may_view
 
 if TYPE_CHECKING:
@@ -32,6 +32,8 @@ class _Planned(NamedTuple):
     subject: Subject
     precedent: bytes | None
     """The present content, if the new one may be as invalid as that: only the name suggests their syntax."""
+    seen: bytes
+    """The present content if the writer may view it; otherwise empty."""
 
 
 class SyntaxCheck:
@@ -52,11 +54,12 @@ class SyntaxCheck:
         except CommandRefused:
             return  # so it is when it is applied
         # Otherwise the answer would confirm a guess of the content.
-        is_known = old is not None and not new.is_template and may_view(self._context, self._request, edit.key)
-        is_same = is_known and old is not None and (old.content, old.type) == (content, new.type)
+        known = old if not new.is_template and may_view(self._context, self._request, edit.key) else None
+        is_same = known is not None and (known.content, known.type) == (content, new.type)
         if not (is_same or new.encrypted_data_key or len(content) > TYPES[format]):
             subject = Subject(*edit.key, type=format, schema="", content=content, sets_schema=False)
-            self._planned.append(_Planned(subject, old.content if old and new.type == DEFAULT_TYPE else None))
+            precedent = old.content if old and new.type == DEFAULT_TYPE else None
+            self._planned.append(_Planned(subject, precedent, known.content if known else b""))
 
     async def run(self, *, is_bulk: bool) -> list[Objection]:
         """Return the objections. The sender of one content must get them before its timeout."""
@@ -65,7 +68,7 @@ class SyntaxCheck:
         return [each async for each in self._object(trio.current_time() + seconds)]
 
     async def _object(self, deadline: float) -> AsyncIterator[Objection]:
-        for subject, precedent in self._planned:
+        for subject, precedent, seen in self._planned:
             key = subject.namespace, subject.group, subject.data_id
             verdict, why = await self._inspect(subject, deadline)
             if verdict == ValidationResult.UNKNOWN:
@@ -75,6 +78,13 @@ class SyntaxCheck:
                 before = precedent and await self._inspect(replace(subject, content=precedent), deadline)
                 if not before or before[0] != ValidationResult.TYPE:
                     yield object_to_syntax(key, subject.type, why)
+            elif why := await self._find_slip(subject, seen):
+                text = f"applications would miss settings in {subject.data_id}: {why}"
+                yield Objection("loses-keys", text, "correct the content", "/".join(key), {"why": why})
+
+    async def _find_slip(self, subject: Subject, seen: bytes) -> str:
+        old, new = seen.decode(), subject.content.decode()
+        return await self._context.background.compute(len(old) + len(new), find_slip, subject.type, old, new)
 
     async def _inspect(self, subject: Subject, deadline: float) -> tuple[str, str]:
         if subject.is_small:  # it takes milliseconds, and the start of a process may take seconds on a busy machine

@@ -58,7 +58,7 @@ class StrictConditions:
             user = f" by {change.user}" if change.user else ""
             event = f"was changed{user} at {timestamp(change.time).partition('.')[0]}Z, after the gray release began"
             text = f"{promotion.data_id} {event}, and a promotion would undo that"
-            remedy = "see `config history`, and put that change into the release"
+            remedy = "see `config history`, stop the release, and start a new one that has that change"
             write.objections += (Objection("undoes-change", text, remedy, "/".join(promotion.key)),)
         write.seen_md5 = self._configs.md5(*promotion.key)
 

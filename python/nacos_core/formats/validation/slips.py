@@ -1,0 +1,38 @@
+"""Finds the slips after which a content still parses, but applications no longer find its keys."""
+
+import re
+from typing import Final
+
+from nacos_core.formats.validation import yaml_rules
+
+_SIGNS_OF_KEYS: Final = {
+    "json": re.compile(r"\A[\s\ufeff]*[{\[]"),
+    "properties": re.compile(r"^[ \t]*[^\s#!]", re.MULTILINE),
+    "toml": re.compile(r"^[ \t]*[^\s#]", re.MULTILINE),
+    "yaml": re.compile(r"^[^#\n]*?(?::(?:\s|\Z)|- |[{\[])", re.MULTILINE),
+}
+_JOINED: Final = re.compile(r"^[ \t]*+(?!jdbc:|r2dbc:|classpath)([A-Za-z_][\w.-]*+[:=])[^\s/=]", re.MULTILINE)
+"""A line that begins like ``url:jdbc`` or ``pool=5``, and not like an address or the end of Base64."""
+
+
+def find_slip(format: str, old: str, new: str) -> str:
+    """Return what is wrong with a valid content that replaces ``old``, without quoting it; else an empty text."""
+    if format == "yaml" and (line := _find_joined_line(old, new)):
+        return f"line {line} is read as a text, because YAML needs a colon and a space after a key"
+    sign = _SIGNS_OF_KEYS.get(format)
+    return "it has no keys any more" if sign and sign.search(old) and not sign.search(new) else ""
+
+
+def _find_joined_line(old: str, new: str) -> int:
+    """Return the first new line at which a text without quotes begins like a key; 0 if there is none."""
+    new, known = new.removeprefix("\ufeff"), {each[1] for each in _JOINED.finditer(old)}
+    starts = {each.start(1) for each in _JOINED.finditer(new) if each[1] not in known}
+    found, pending = [], yaml_rules.read(new) if starts else []
+    while pending:
+        node = pending.pop()
+        if node.target is None and node.kind != "scalar":
+            is_mapping = node.kind == "mapping"  # lists often have a `host:port` on each line
+            pending += node.children[1::2] if is_mapping else [it for it in node.children if it.kind != "scalar"]
+        elif node.start in starts and not node.style:
+            found.append(node.start)
+    return new.count("\n", 0, min(found)) + 1 if found else 0

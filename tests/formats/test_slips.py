@@ -1,0 +1,43 @@
+"""Contents that parse, but in which applications would not find their keys."""
+
+import pytest
+
+from nacos_core.formats.validation.slips import find_slip
+
+
+@pytest.mark.parametrize(
+    ("format", "old", "new", "why"),
+    [
+        ("yaml", "", "a: 1\nspring:\n  url:jdbc:h2:mem\n  user:root\n", "line 3 "),
+        ("yaml", "", "\ufeff名: 值\nserver:\n  port=80\n", "line 3 "),
+        ("yaml", "", "a: 1\n---\ndb.url=x\n", "line 3 "),
+        ("yaml", "a: 1\n", "# a: 1\n", "no keys"),
+        ("yaml", "a: 1\n", "Not Found\n", "no keys"),
+        ("json", '{"a": 1}', "null\n", "no keys"),
+        ("json", "[1]", '"[1]"', "no keys"),
+        ("toml", "a = 1\n", "# a = 1\n", "no keys"),
+        ("properties", "a=1\n", "! a=1\n", "no keys"),
+    ],
+)
+def test_slip_is_named(format, old, new, why):
+    assert why in find_slip(format, old, new)
+
+
+@pytest.mark.parametrize(
+    ("format", "old", "new"),
+    [
+        ("yaml", "a: 1\n", "script: |\n  if x:\n    y=1\n"),
+        ("yaml", "a: 1\n", "nodes: [\n  db1:5432,\n  db2:5432\n]\n"),
+        ("yaml", "a: 1\n", "url:\n  https://example.org\n"),
+        ("yaml", "a: 1\n", "user:read: true\nuser:write: false\n"),
+        ("yaml", "url:\n  jdbc:h2:a\n", "url:\n  jdbc:h2:b\n"),
+        ("yaml", "a: 1\n", "url:\n  jdbc:mysql://db/shop?ssl=true\n"),
+        ("yaml", "a: 1\n", "path:\n  classpath:/mappers/*.xml\n"),
+        ("yaml", "", "# later\n"),
+        ("json", "1", "2"),
+        ("json", '{"a": 1}', "\ufeff\n{}"),
+        ("xml", "<a>1</a>", "<a/>"),
+    ],
+)
+def test_ordinary_content_has_none(format, old, new):
+    assert find_slip(format, old, new) == ""
