@@ -102,6 +102,7 @@ async def test_set_survives_the_death_of_the_leader(fleet):
     ],
 )
 @story
+@pytest.mark.confirms("ends-change")
 async def test_change_by_somebody_else_ends_the_whole_rollout(fleet, method, path, form, served):
     await prepare(fleet)
     await start(fleet, "new")
@@ -114,6 +115,7 @@ async def test_change_by_somebody_else_ends_the_whole_rollout(fleet, method, pat
 
 @pytest.mark.thorough
 @story
+@pytest.mark.confirms("ends-change")
 async def test_parts_of_a_rollout_are_not_promoted_or_rolled_out_alone(fleet):
     await prepare(fleet)
     await start(fleet, "new")

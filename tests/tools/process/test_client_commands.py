@@ -174,7 +174,7 @@ def test_config_list_history_diff_and_rollback(tool: Tool) -> None:
     newest, middle, oldest = tool.json("config", "history", "app-1")
     assert [each["operation"] for each in (newest, middle, oldest)] == ["U", "U", "I"]
     difference = tool.run_ok("config", "diff", "app-1", middle["id"])
-    assert "-password=app-1" in difference
+    assert "-password=******" in difference
     assert "+three" in difference
     assert "+two" in tool.run_ok("config", "diff", "app-1", middle["id"], newest["id"])
     tool.run_ok("config", "rollback", "app-1", newest["id"])
@@ -219,8 +219,8 @@ def test_exported_configs_can_be_imported(tool: Tool) -> None:
     assert tool.json("config", "import", "all.zip", "--policy", "overwrite")["succCount"] == 3
     assert tool.run_ok("config", "get", "app-1") == "content 1"
     stopped = tool.run("config", "import", "all.zip")
-    why = "it is there already (--policy skip or overwrite goes on)"
-    assert (stopped.returncode, f"not published: app-0 DEFAULT_GROUP: {why}" in stopped.stdout) == (1, True)
+    assert (stopped.returncode, "app-0" in stopped.stderr) == (1, True)
+    assert "choose the policy skip or overwrite" in stopped.stderr
     (tool.folder / "no.zip").write_bytes(b"no archive")
     refused = tool.run("config", "import", "no.zip")
     assert refused.returncode == 1

@@ -119,13 +119,12 @@ class Cluster:
 
     async def save_unmerged(self, folder: str | os.PathLike[str]) -> SavedChanges:
         """Write the unmerged configurations and values into a new folder. Conflicts and secrets go beside it."""
-        from nacos_core.client.administration.folders import unmerged
+        from nacos_core.client.administration.folders import drift, unmerged
 
         unmerged.check_new(Path(folder))
-        found = await self.unmerged()
-        return SavedChanges(
-            found, *await unmerged.write(self._remote.admin, f"{_PATH}/unmerged", found.changes, Path(folder))
-        )
+        position, found = await drift.read_position(admin := self._remote.admin), await self.unmerged()
+        saved = await unmerged.write(admin, f"{_PATH}/unmerged", found.changes, Path(folder), position)
+        return SavedChanges(found, *saved)
 
     async def dismiss_unmerged(self) -> UnmergedChanges:
         """Delete the unmerged changes and their backups on all members, and return them."""

@@ -190,7 +190,7 @@ def test_commits_that_only_add_or_remove_pass_with_steps(server, ann):
 def test_broken_content_starts_no_rollout_unless_forced(ann):
     command = ("config", "set", "a.yaml", "db:\n  pool: 2\n host: one\n", *STEPS)
     for options in ((), at(1000)):
-        assert "content is not yaml" in ann.refused(*command, *options)
+        assert "a.yaml is not valid yaml" in ann.refused(*command, *options)
     assert ann.list_open() == []
     ann.ok(*command, "--force")
 
@@ -209,13 +209,12 @@ def test_minimum_for_nearest_first_is_listed(ann):
 
 
 @pytest.mark.thorough
-def test_likely_mistakes_get_a_warning(ann):
+def test_likely_mistakes_meet_objections(ann):
     printed = ann.run("config", "set", "bad.json", '{"a": ', "--namespace", "prdo")
-    assert (printed.code, "not valid json" in printed.err, "no namespace prdo" in printed.err) == (0, True, True)
+    assert (printed.code, "not valid json" in printed.err, "no namespace prdo" in printed.err) == (1, True, True)
     assert ann.run("config", "set", "good.json", "{}").err == ""
-    id = ann.run("config", "remove", "bad.json", "--namespace", "prdo", "--json").json()["changeId"]
-    assert "no such namespace" in ann.run("changes", "undo", id.removeprefix("change-")).err
     assert "white space" in ann.run("value", "set", "key", "--secret", stdin=b"hunter2 \r\n").err
+    ann.ok("value", "set", "key", "--secret", stdin=b"hunter2")
     ann.ok("config", "set", "app.env", "KEY=${{ key }}", "--values")
     assert "dotenv-expand" in ann.run("value", "set", "key", "--secret", stdin=b"Pa$word9").err
 

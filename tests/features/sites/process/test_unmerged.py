@@ -129,7 +129,8 @@ def test_folder_brings_back_values_and_reverts_nothing(cluster_of: MakeCluster, 
     b.ok("cluster", "unmerged", "--folder", tmp_path / "again")
     b.ok("config", "apply", tmp_path / "again")
     assert b.ok("config", "get", "fixed") == "new"
-    b.ok("config", "apply", tmp_path / "again-conflicts")
+    assert "would undo that" in b.refused("config", "apply", tmp_path / "again-conflicts")
+    b.ok("config", "apply", tmp_path / "again-conflicts", "--force")
     assert {now for _, now in summarize(wait_list(new))[1:]} == {"equal"}
 
 

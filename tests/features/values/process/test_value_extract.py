@@ -145,9 +145,10 @@ def test_wrong_option_changes_nothing(nacos: Commands, options: tuple[str, ...],
 
 @pytest.mark.thorough
 def test_existing_secret_is_reused_and_taken_name_avoided(nacos: Commands) -> None:
+    nacos.ok("namespace", "add", "platform")
     nacos.ok("value", "set", "db", "--secret", "--namespace", "platform", stdin=SECRET.encode())
     nacos.ok("value", "share", "db", "public", "--namespace", "platform")
-    nacos.ok("value", "set", "spring.redis.password", "plain")
+    nacos.ok("value", "set", "spring.redis.password", "plain", "--force")
     nacos.ok("config", "set", "mixed.yaml", "--values", f"a: ${{{{ spring.redis.password }}}}\npassword: {OTHER}")
     assert "= use secret platform/db" in nacos.ok(*EXTRACT, "--yes")
     assert list_values(nacos) == {"db": 3, "spring.redis.password": 1, "password": 2}

@@ -239,16 +239,16 @@ def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
 def test_export_keeps_the_common_files(team: Team) -> None:
     team.ok("value", "set", "pool", "60", "--namespace", "prod")
     for each in ("dev", "prod"):
-        team.ok("config", "set", "app.yaml", "pool: ${{ pool }}\n", "--namespace", each)
+        team.ok("config", "set", "app.yaml", "pool: ${{ pool }}\n", "--namespace", each, "--force")
     team.ok("config", "export", "--folder", team.path, "--prune")
     files = team.files()
-    assert (files.keys() - FILES.keys(), team.is_in_step()) == (set(), True)
+    assert (files.keys() - FILES.keys(), team.is_in_step()) == ({".exported.json"}, True)
     assert (files[f"{COMMON}/app.yaml"], "# a comment" in files["namespaces/dev/values.yaml"]) == (
         "pool: ${{ pool }}\n",
         True,
     )
 
-    team.ok("config", "set", "app.yaml", "size: ${{ pool }}\n", "--namespace", "dev")
+    team.ok("config", "set", "app.yaml", "size: ${{ pool }}\n", "--namespace", "dev", "--force")
     for options in (("--prune",), ("--namespace", "dev")):
         printed = team.refused("config", "export", "--folder", team.path, *options)
         assert ("dev/DEFAULT_GROUP/app.yaml is not written" in printed, "prod/DEFAULT_GROUP" in printed) == (

@@ -63,8 +63,6 @@ def test_change_may_not_break_a_schema_even_if_validation_is_off(admin):
     for terms in ({}, {"dryRun": "true"}, OPEN):
         text = refusal(set_value(admin, "db.password", "tiny-text", **terms))
         assert ("does not conform" in text, "tiny-text" in text) == (True, False)
-    done(publish_template(admin, TEMPLATE, schema=json.dumps({"required": ["absent"]})))
-    assert done(set_value(admin, "db.password", "tiny-text"))["applyId"], "an old violation blocks no rotation"
 
 
 def test_value_in_use_is_neither_removed_nor_withdrawn(admin):

@@ -10,6 +10,7 @@ from msgspec.structs import astuple
 from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import AnyServer
+from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
@@ -89,11 +90,9 @@ async def find_drift(server: AnyServer, plan: Plan, exports: Callable[[Key], str
     return Drift(plan, undone, unconfirmed)
 
 
-async def read_position(server: AnyServer) -> str:
-    """Return the latest changes of the server, for an export; an empty text if it keeps no records."""
-    if not server.is_own:
-        return ""
-    return decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, b"[]"), Standings).position
+async def read_position(admin: AdminApi) -> str:
+    """Return the latest changes of a node, for an export."""
+    return decode(await admin.send_json(f"{APPLY_PATH}/drift", {}, b"[]"), Standings).position
 
 
 def list_agreed(plan: Plan) -> dict[Key, str]:

@@ -58,7 +58,8 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
     checkout.check_root(root)
     folder = _read_target(root)
     server = await open_server(remote.admin)
-    position = await drift.read_position(server)  # first, so that no change is taken for exported too early
+    # First, so that no change is taken for exported too early.
+    position = await drift.read_position(server.admin) if server.is_own else ""
     read = _Read(await _read_configs(server, await _list_namespaces(server) if only is None else [namespace_of(only)]))
     if await server.has_values():
         await _read_values(remote, read)

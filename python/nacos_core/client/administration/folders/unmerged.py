@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
+from nacos_core.client.administration.folders import exports
 from nacos_core.client.administration.folders.export import write_new_folder
 from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
@@ -24,8 +25,14 @@ def check_new(folder: Path) -> None:
         raise SettingsError(f"{folder} is not an empty folder: give a new one")
 
 
-async def write(admin: "AdminApi", path: str, changes: list[ComparedChange], root: Path) -> tuple[list[str], bool]:
-    """Write the folders, once all is read. Return the next steps for the user, and whether everything was written."""
+async def write(
+    admin: "AdminApi", path: str, changes: list[ComparedChange], root: Path, position: str
+) -> tuple[list[str], bool]:
+    """Write the folders, once all is read. Return the next steps for the user, and whether everything was written.
+
+    Args:
+        position: the latest changes of the server before it has compared. Those are no reason to object to an apply.
+    """
     missing, conflicts = _Folder(root), _Folder(_beside(root, "conflicts"))
     for each in changes:
         if each.now != "equal":
@@ -34,6 +41,7 @@ async def write(admin: "AdminApi", path: str, changes: list[ComparedChange], roo
     conflicts.check()
     is_written, advice = missing.write(), []
     if not missing.is_empty:
+        exports.write(root, exports.Notes(dict.fromkeys(missing.namespaces, position)))
         advice.append(f"{missing.describe()}. Check them with `nacos-core config plan {root}`")
         advice += missing.explain_secrets("Set these secrets first")
     if not conflicts.is_empty:
@@ -63,6 +71,10 @@ class _Folder:
     @property
     def is_empty(self) -> bool:
         return not self._configs and not self._values
+
+    @property
+    def namespaces(self) -> set[str]:
+        return {key[0] for key in (*self._configs, *self._values)}
 
     async def fetch(self, admin: "AdminApi", path: str, change: ComparedChange) -> None:
         if change.md5 and change.key:
