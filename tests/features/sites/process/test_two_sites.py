@@ -160,7 +160,7 @@ def test_old_primary_yields_and_its_changes_can_be_applied_again(
     for node in standby:
         node.end()
     old, new = at(primary[0]), at(standby[0])
-    old.ok("config", "set", "only-old.yaml", "secret: of-the-old-primary", "--namespace", "prod")
+    old.ok("config", "set", "only-old.yaml", "secret: of-the-old-primary", "--namespace", "prod", "--force")
     old.ok("config", "set", "both", "after")
     old.ok("config", "remove", "removed")
     assert (

@@ -136,6 +136,8 @@ async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
     forecast = await context.writes.foresee(command, request, plan)
     if asked.is_checked and forecast.refusal:
         raise CommandRefused(forecast.refusal)
+    if forecast.refusal:
+        return forecast
     may_write = not command.values and all(may(context, request, "w", "config", each.key) for each in command.edits())
     if asked.is_checked and may_write and not forecast.is_unchanged:
         await context.writes.check([await prepare_apply(call, command)], request)
