@@ -119,8 +119,9 @@ def list_services(
             out.note(f"{lack}, because the admin API failed: {error}")
     unchecked = set[tuple[str, int, str]]()
     if not found.is_stale and any(not each.ephemeral for each in found.hosts):
-        with suppress(ClientError):  # an older server, or a user of the client API
-            named = client.naming.unchecked(service, group=group).instances
+        with suppress(ClientError):  # a user of the client API
+            is_own = client.places.is_own_server(over_grpc=True)  # it costs no request
+            named = client.naming.unchecked(service, group=group).instances if is_own else []
             unchecked = {(it.ip, it.port, it.cluster_name) for it in named}
     _print_service(out, found, unchecked)
     if not exists:

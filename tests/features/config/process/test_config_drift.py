@@ -134,7 +134,7 @@ def test_approved_apply_is_no_drift_but_those_of_people_are(start_node: StartNod
         return folder.run(command, "--stop-on-drift", *options, *login)
 
     assert (run("reader", "apply", "threads: 1\n"), "cannot record" in folder.errors) == (0, True)
-    assert (run("pipeline", "apply", "threads: 2\n"), "no apply has confirmed" in folder.errors) == (1, True)
+    assert (run("pipeline", "apply", "threads: 2\n"), "the folder does not know that" in folder.errors) == (1, True)
     assert run("pipeline", "apply", "threads: 1\n") == 0
     for id, content in enumerate(("threads: 2\n", "threads: 3\n"), 1):
         assert (run("pipeline", "apply", content, "--review", "commit"), folder.errors) == (0, "")

@@ -140,7 +140,12 @@ def test_checks_survive_review_and_restart_and_webhooks_hear(tmp_path: Path) -> 
     ):
         team = Team(node.port)
         team.admin.do("POST", "/nacos/v3/admin/core/webhook", name="all", url=receiver.url)
-        form = KEY | {"content": "threads: 2", "pauseSeconds": 1, "checkUrl": f"http://ann:hunter2@{host}/t0ken"}
+        form = KEY | {
+            "force": "true",
+            "content": "threads: 2",
+            "pauseSeconds": 1,
+            "checkUrl": f"http://ann:hunter2@{host}/t0ken",
+        }
         id = team.ann.ask("POST", "/nacos/v3/admin/cs/rollout/checked", **form, review="open", changeMessage="x")
         id = id.json["data"]["id"]
         shown = team.bob.do("GET", "/nacos/v3/admin/review/request", id=id)

@@ -19,7 +19,7 @@ def test_rejected_value_links_to_the_change_of_the_value(tmp_path: Path) -> None
         user = User(node.port, "")
         user.do("POST", "/nacos/v3/admin/core/webhook", name="all", url=receiver.url, events="config,value,client")
         value = {"namespaceId": "prod", "name": "pool"}
-        user.do("POST", "/nacos/v3/admin/cs/value", **value, value="10")
+        user.do("POST", "/nacos/v3/admin/cs/value", **value, value="10", force="unknown-namespace")
         assert user.publish("pool=${{ pool }}", type="text", values="true").status == 200
         user.do("POST", "/nacos/v3/admin/cs/value", **value, value="twenty")
         md5 = hashlib.md5(b"pool=twenty").hexdigest()
