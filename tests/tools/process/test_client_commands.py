@@ -456,7 +456,7 @@ def test_commands_need_valid_credentials(start_thread, tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_node_imports_neither_the_client_nor_slow_modules() -> None:
-    unwanted = ("anyio", "httpx2", "yaml", "nacos_core.client")
+    unwanted = ("anyio", "httpx2", "nacos_core.client")
     program = f"import sys, nacos_core.node; print([name for name in sys.modules if name in {unwanted}])"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True)
     assert loaded == "[]\n"

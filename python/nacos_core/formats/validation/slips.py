@@ -3,6 +3,8 @@
 import re
 from typing import Final
 
+from nacos_core.formats.validation import yaml_rules
+
 _SIGNS_OF_KEYS: Final = {
     "json": re.compile(r"\A[\s\ufeff]*[{\[]"),
     "properties": re.compile(r"^[ \t]*[^\s#!]", re.MULTILINE),
@@ -23,8 +25,6 @@ def find_slip(format: str, old: str, new: str) -> str:
 
 def _find_joined_line(old: str, new: str) -> int:
     """Return the first new line at which a text without quotes begins like a key; 0 if there is none."""
-    from nacos_core.formats.validation import yaml_rules  # PyYAML would slow the start of a node
-
     new, known = new.removeprefix("\ufeff"), {each[1] for each in _JOINED.finditer(old)}
     starts = {each.start(1) for each in _JOINED.finditer(new) if each[1] not in known}
     found, pending = [], yaml_rules.read(new) if starts else []

@@ -14,6 +14,7 @@ from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator
+from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
