@@ -208,13 +208,14 @@ def test_image_contains_every_extra_of_a_server() -> None:
     """Nobody can add one later: the image has no pip."""
     extras = tomllib.loads((DEPLOY.parent / "pyproject.toml").read_text())["project"]["optional-dependencies"]
     (installed,) = re.findall(r"'\.\[(.*)]'", (DEPLOY / "container" / "Dockerfile").read_text())
-    always_installed = {"yaml", "node"}
+    always_installed = {"node"}
     assert extras.keys() - set(installed.split(",")) == {
         *always_installed,
         "testing",
         "migrate",
         "pydantic",
         "requests",
+        "httpx",
     }
 
 

@@ -116,7 +116,7 @@ def test_write_to_an_unknown_namespace_asks_a_person_and_fails_a_script(server, 
     assert (refused.code, "is shop meant?" in refused.err, "[y/N]" in refused.err) == (1, True, True)
     assert run("changes --json") == before
     assert "namespace shpo" in run(f"{line} -n shpo", 1)
-    for namespace, options, answers in (("agreed", "", "y\n"), ("forced", "--yes", "")):
+    for namespace, options, answers in (("agreed", "", "y\n"), ("forced", "--force", "")):
         done = type_in(f"{line} -n {namespace} {options}", answers)
         assert (done.code, "[y/N]" in done.err) == (0, bool(answers)), done
     assert "[y/N]" not in type_in(f"{line} -n vault").err

@@ -45,7 +45,7 @@ def test_reference_is_printed_with_a_note_and_an_alias_as_its_value(server):
 
 
 @pytest.mark.parametrize("value", ["-1", "", "007", "no", "a: b", "#x", "中文", "a\nb\n", "- a", "\x1b[2J"])
-@pytest.mark.confirms("stays-text")
+@pytest.mark.confirms("stays-text", "empties")
 def test_value_reads_back_as_it_was_given(server, value):
     assert run(f"set a.yaml db.name '{value}' db.new '{value}'").code == 0
     assert run("get a.yaml db.name").out == run("get a.yaml db.new").out == value

@@ -172,7 +172,7 @@ def test_page_size_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> 
     hub = SimpleNamespace(configs=world.hub.configs, connections=connections)
     parameters = {"dataId": KEY[2], "groupName": KEY[1], "pageSize": "500", "pageNo": "2"}
     request: Any = SimpleNamespace(connection=1, call=1, method="GET", headers={}, parameters=parameters)
-    context: Any = SimpleNamespace(hub=hub, authenticator=None)
+    context: Any = SimpleNamespace(hub=hub, authenticator=None, withholders={})
     ROUTES.operations["GET", "/nacos/v3/admin/cs/history/list"].default.handle(context, request)
     page = msgspec.json.decode(bodies[0])["data"]
     assert [item["id"] for item in page["pageItems"]] == ["3", "2"]

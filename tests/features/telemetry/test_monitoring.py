@@ -49,7 +49,7 @@ def exported(tmp_path_factory: pytest.TempPathFactory) -> str:
     """Return the metrics of the leader of a cluster with all features that have metrics."""
     folder = tmp_path_factory.mktemp("monitoring")
 
-    key_file = folder / "key"
+    key_file = tmp_path_factory.mktemp("keys") / "key"
     key_file.write_bytes(format_secrets([b"k" * 32]))
     key_file.chmod(0o600)
 

@@ -106,7 +106,8 @@ def test_limit_of_a_role_names_the_addresses_that_lose_it(node, accounts, comman
         read_from(node, address, app=app, accessToken=token)
     read_from(node, "192.0.2.3", accessToken=accounts.token)
     printed = commands.run("role", "limit", "role-cart", "10.0.0.0/8")
-    assert (printed.code, printed.err.splitlines()[1:]) == (0, ["  192.0.2.1", "  192.0.2.2"])
+    assert (printed.code, "(192.0.2.1, 192.0.2.2)" in printed.err) == (1, True)
+    commands.ok("role", "limit", "role-cart", "10.0.0.0/8", "--force")
 
 
 def test_each_stage_gets_a_user_of_its_own(node, accounts, commands):

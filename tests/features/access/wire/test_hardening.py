@@ -51,7 +51,7 @@ def test_role_holds_only_at_the_address_of_the_connection(node, accounts, comman
     with GrpcConnection(node.grpc_port) as client:
         client.set_up(client_ip="10.0.0.1")
         client.call("ConfigBatchListenRequest", phrases.listen(("a", "")), {"accessToken": token})
-        commands.ok("role", "limit", "role-ann", "10.0.0.0/8,fd00::/8")
+        commands.ok("role", "limit", "role-ann", "10.0.0.0/8,fd00::/8", "--force")
         commands.ok("config", "set", "a", "new")
         node.deliver_pushes(client)
         assert not client.pushes

@@ -157,7 +157,7 @@ def test_login_and_lock_of_an_open_node_hold_in_the_next_modes(tmp_path, request
     request.addfinalizer(node.stop)
     Accounts(node.port).add("cart", shop="r")
     call_http(node.port, "POST", "/nacos/v3/auth/user/admin", form={"password": ADMINISTRATOR_PASSWORD})
-    Commands(node.url).ok("config", "set", "a", "of shop", "-n", "shop", "--group", "G")
+    Commands(node.url).ok("config", "set", "a", "of shop", "-n", "shop", "--group", "G", "--force")
     node.environment = ENVIRONMENT
     form = {"username": "cart", "password": "password of cart"}
     right, wrong = (

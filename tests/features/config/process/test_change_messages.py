@@ -37,7 +37,7 @@ def test_message_is_audited_and_part_of_a_backup(tmp_path: Path) -> None:
         entries = Accounts(node.port).do("GET", "audit/list", object="config/a")["entries"]
         assert [each["detail"] for each in entries] == ["release tag_t: try it", message]
         backup.write_bytes(call_http(node.port, "GET", f"{ADMIN}/core/backup", login).content)
-    restored = NodeThread(tmp_path / "second")
+    restored = NodeThread(tmp_path / "second", "--auth", "off")
     assert restore.main([str(backup), "--data", str(restored.data)]) == 0
     with restored:
         assert messages(restored.port) == [message, "try it"]

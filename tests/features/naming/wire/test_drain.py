@@ -202,7 +202,7 @@ def test_udp_subscriber_is_awaited(site: Site, then: str, status: int) -> None:
         headers = {"User-Agent": "Nacos-Java-Client:v1.4.3"}
         call_http(site.node.port, "GET", phrases.V1_LIST, query, headers=headers)
         site.pass_time(31 * (then == "has ended"))
-        request = site.start()
+        request = site.start(cacheSeconds=0)  # a silent subscriber would expire during the wait for its cache
         while not is_answered(request):
             site.pass_time(STEP_S)
             if then == "polls":

@@ -71,7 +71,11 @@ def test_review_and_rollout_reach_a_receiver_with_a_private_certificate(start_no
         assert team.bob.approve(team.ann.request("password: hunter2")).status == 200
         team.force("password: hunter3")
         rollout = "/nacos/v3/admin/cs/rollout"
-        id = id_of(team.ann.ask("POST", rollout, **KEY, content="password: hunter4", review="open", changeMessage="x"))
+        id = id_of(
+            team.ann.ask(
+                "POST", rollout, **KEY, content="password: hunter4", force="true", review="open", changeMessage="x"
+            )
+        )
         assert team.bob.approve(id).status == 200
         team.ann.do("POST", f"{rollout}/abort", **KEY)
         assert receiver.received == []
