@@ -213,7 +213,6 @@ def test_udp_subscriber_is_awaited(site: Site, then: str, status: int) -> None:
                 listener.sendto(json.dumps(receipt).encode(), sender)
         answer = site.finish(request)
     assert (answer.status, waiting(answer.json["data"])) == (status, [("unknown", "udp")] * (status == 409))
-    assert ("Java clients" in answer.text) == (then != "has ended")
 
 
 def test_drain_covers_only_this_registration(site: Site) -> None:

@@ -68,8 +68,8 @@ def test_review_and_rollout_reach_a_receiver_with_a_private_certificate(start_no
         url = f"https://localhost:{receiver.port}/t0ken"
         secret = team.admin.do("POST", PATH, name="ci", url=url, events="review,rollout")["secret"]
         assert "TLS has failed" in team.admin.do("POST", f"{PATH}/test", name="ci")["error"]
-        assert team.bob.approve(team.ann.request("password: hunter2")).status == 200
-        team.force("password: hunter3")
+        assert team.bob.approve(team.ann.request("threads: 1\npassword: hunter2")).status == 200
+        team.force("threads: 1\npassword: hunter3")
         rollout = "/nacos/v3/admin/cs/rollout"
         id = id_of(
             team.ann.ask(
