@@ -344,7 +344,7 @@ async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> No
 
 
 @pytest.mark.thorough
-async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> None:
+async def test_syntax_is_checked_only_by_the_receiving_node(tmp_path: Path) -> None:
     """The settings of the leader and of the nodes that apply the entry do not matter."""
     ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
@@ -352,7 +352,7 @@ async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> N
         Settings(port=port, data=tmp_path / str(port), cluster=listed, config_validation=strictness)
         for port, strictness in zip(ports, (Strictness.ERROR, Strictness.OFF, Strictness.ERROR), strict=True)
     ]
-    unfit = {"content": "1", "type": "json", "schema": '{"type": "string"}'}
+    unfit = {"content": "{", "type": "json"}
     with trio.fail_after(PATIENCE_S):
         async with trio.open_nursery() as nursery:
             cluster = EmbeddedCluster(settings, nursery)
@@ -360,9 +360,9 @@ async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> N
             strict, lax, other = cluster.nodes
             await lax.config.publish("a", **unfit)
             for node in cluster.nodes:
-                await content_at(node, "a", b"1")
+                await content_at(node, "a", b"{")
             for node in (strict, other):
-                with pytest.raises(ConfigRefused, match="does not conform to its schema"):
+                with pytest.raises(ConfigRefused, match="json"):
                     await node.config.publish("b", **unfit)
                 assert lax.config.get("b") is None
             nursery.cancel_scope.cancel()

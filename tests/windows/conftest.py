@@ -47,6 +47,8 @@ def namespace(node: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str
     name = f"windows-{uuid4().hex[:8]}"
     for variable, value in {"SERVER": node, "NAMESPACE": name, "PASSWORD": PASSWORD}.items():
         monkeypatch.setenv(f"NACOS_CORE_{variable}", value)
+    with nacos_core.connect(request_timeout_seconds=PATIENCE_S) as client:
+        client.namespaces.create(name)
     (tmp_path / "配置 é").mkdir()
     monkeypatch.chdir(tmp_path / "配置 é")
     return name

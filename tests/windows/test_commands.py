@@ -46,7 +46,7 @@ def test_file_of_powershell_is_published_as_utf8(client: nacos_core.BlockingClie
 @pytest.mark.parametrize("data", ["名称: 订单".encode("cp936"), "name: café".encode("cp1252")], ids=len)
 def test_file_in_a_code_page_is_refused(client: nacos_core.BlockingClient, data: bytes) -> None:
     done = run("config", "set", "a.txt", stdin=data)
-    assert (done.code, "save it as UTF-8" in done.errors, client.config.get("a.txt")) == (2, True, None)
+    assert (done.code, "Save it as UTF-8" in done.errors, client.config.get("a.txt")) == (2, True, None)
 
 
 def test_archive_replaces_a_file_and_passes_a_pipe(client: nacos_core.BlockingClient) -> None:

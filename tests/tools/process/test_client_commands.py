@@ -175,8 +175,8 @@ def test_config_list_history_diff_and_rollback(tool: Tool) -> None:
     assert [each["operation"] for each in (newest, middle, oldest)] == ["U", "U", "I"]
     difference = tool.run_ok("config", "diff", "app-1", middle["id"])
     assert "-password=******" in difference
-    assert "+three" in difference
-    assert "+two" in tool.run_ok("config", "diff", "app-1", middle["id"], newest["id"])
+    assert "+three" in tool.run_ok("config", "diff", "app-1", middle["id"], "--reveal")
+    assert "+two" in tool.run_ok("config", "diff", "app-1", middle["id"], newest["id"], "--reveal")
     tool.run_ok("config", "rollback", "app-1", newest["id"])
     assert tool.run_ok("config", "get", "app-1") == "two"
     assert tool.run_ok("config", "get", "app-1", "--event", newest["id"]) == "two"

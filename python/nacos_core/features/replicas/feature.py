@@ -41,7 +41,7 @@ async def _start(host: Host) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     versions = host.context.own(Versions)
-    yield Step("version", versions.admit, passes_batch=versions.passes_batch)
+    yield Step("version", partial(versions.admit, host.context.writes), passes_batch=versions.passes_batch)
 
 
 def _metrics(context: Context) -> Iterator[Family]:

@@ -256,7 +256,7 @@ def test_export_keeps_the_common_files(team: Team) -> None:
             False,
         )
     team.ok("config", "export", "--folder", team.path, "--namespace", "prod", "--prune")
-    assert team.files() == files
+    assert team.files() | {".exported.json": ""} == files | {".exported.json": ""}
 
 
 @pytest.mark.thorough

@@ -11,7 +11,7 @@ from nacos_core.features.change_store.reach import Reach
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.versions import VersionState
-from nacos_core.server.writes import Encoded, PlainWrites, Write
+from nacos_core.server.writes import Encoded, PlainWrites, Write, Writes
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
@@ -66,13 +66,23 @@ class Versions:
         """Return the version of each member; None if it was never seen."""
         return {member.address: self._version_of(member.node_id) for member in self._members()}
 
-    def admit(self, write: Write) -> bool:
+    def admit(self, writes: Writes, write: Write) -> bool:
         """Give a write its log entry. This is the step of the stage ``version``."""
+        if self._has_begun or isinstance(write.command, Encoded) or not self._replica.leader_id:
+            self._add_entry(write)
+            return True
+
+        async def begin_first() -> None:  # the first leader has come since the last attempt
+            await self.begin()
+            self._add_entry(write)
+
+        return writes.hold(write, begin_first)
+
+    def _add_entry(self, write: Write) -> None:
         command = write.command if write.label is None else write.label(write.command)
         if write.guard is not None:  # outermost, so that older members lack only the guard
             command = write.guard(command)
         write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
-        return True
 
     def passes_batch(self, batch: PlainWrites) -> bool:
         """See ``Step.passes_batch``. All versions know plain publications."""
