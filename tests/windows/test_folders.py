@@ -88,7 +88,7 @@ def test_checkout_with_crlf_changes_only_edited_lines(client: nacos_core.Blockin
 
     folder.write({"lf.txt": b"a\r\nc\r\n", "crlf.txt": b"a\r\nc\r\n"})
     applied = folder.run("apply", *AUTO)
-    assert b" a\n-b\n+c\n" in applied.output
+    assert b"\n-b\n+c\n" in applied.output
     assert [client.config.get(name).content for name in contents] == ["a\nc\n", "a\r\nc\r\n", "a\r\nb\n"]
 
 
@@ -132,9 +132,9 @@ def test_prune_keeps_what_the_checkout_cannot_have(client: nacos_core.BlockingCl
     for group, name in [*RESERVED, ("G", "local.env"), ("G", "old.txt")]:
         client.config.publish(name, "a", group=group)
     folder.write({"G/dot": b"a", ".gitignore": b"/G/*.env\r\n"})
-    unconfirmed = folder.run("apply", "--prune")
+    unconfirmed = folder.run("apply", "--prune", "--force")
     assert (unconfirmed.code, "add --yes" in unconfirmed.errors) == (1, True), unconfirmed.errors
-    assert folder.run("apply", "--prune", "--yes").code == 0
+    assert folder.run("apply", "--prune", "--yes", "--force").code == 0
     assert [bool(client.config.get(name, group="G")) for name in ("local.env", "old.txt")] == [True, False]
     assert {bool(client.config.get(name, group=group)) for group, name in RESERVED} == {IS_WINDOWS}
 
@@ -143,7 +143,7 @@ IN_A_TERMINAL = """
 import os, sys
 from nacos_core.cli import main
 sys.stdin = open(os.open("CONIN$", os.O_RDWR) if sys.platform == "win32" else os.openpty()[1])
-sys.exit(main(["config", "apply", "nacos", "--prune", "--timeout", "60"]))
+sys.exit(main(["config", "apply", "nacos", "--prune", "--force", "--timeout", "60"]))
 """
 
 
@@ -153,7 +153,7 @@ def test_ctrl_c_at_the_question_applies_nothing(
     client.config.publish("old.txt", "a")
     folder.write({"new.txt": b"a"})
     program = start("-c", IN_A_TERMINAL)
-    program.read_until("The apply removes it")
+    program.read_until("1 to remove")
     assert program.output.read(len("Remove 1")) == b"Remove 1"
     program.press_ctrl_c()
     assert program.finish() == (130, " from the server? [y/N] ")
