@@ -69,12 +69,12 @@ def test_settings_are_stale_without_the_permission(
     nacos: Nacos, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, client_clock: ClientClock
 ) -> None:
     caplog.set_level(logging.INFO, "nacos_core.client")
-    monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "first")
+    monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "first-password")
     user, role = nacos.unique("ann"), nacos.unique("devs")
     permission = role, f"{nacos.namespace}:*:*", "r"
     for command in (("user", "add", user), ("role", "add", role, user), ("permission", "add", *permission)):
         assert nacos.run(*command).code == 0
-    with nacos.connect(username=user, password="first") as client, nacos.connect() as administrator:
+    with nacos.connect(username=user, password="first-password") as client, nacos.connect() as administrator:
         settings = client.config.live(["a.yaml", "b.yaml"], dict, optional=True)
         assert not settings.is_stale
         assert nacos.run("permission", "remove", *permission).code == 0

@@ -229,8 +229,8 @@ def _describe(method: str, target: str, headers: dict[str, str], body: bytes, al
     if "form-urlencoded" in headers.get("content-type", ""):
         fields |= dict(parse_qsl(body.decode(), keep_blank_values=True))
     elif body:
-        if boundary := headers.get("content-type", "").partition("boundary=")[2]:  # it is random
-            body = body.replace(boundary.encode(), b"nacos-core")
+        if random := re.search(r"boundary=([0-9a-f]{32})", headers.get("content-type", "")):
+            body = body.replace(random[1].encode(), b"nacos-core")
         fields["body"] = hashlib.sha256(_replace_bytes(body, aliases)).hexdigest()[:16]
     fields |= {name: headers[name] for name in _REQUEST_HEADERS if name in headers}
     for secret in ("password", "newPassword", "accessToken"):  # passwords of copied users are random
