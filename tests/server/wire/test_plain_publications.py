@@ -275,10 +275,10 @@ async def test_batches_stay_within_the_memory(log, monkeypatch):
     assert log.batched
 
 
-async def test_node_under_older_rules_takes_no_batch(log):
+async def test_node_under_older_rules_raises_its_version_before_a_batch():
     async with open_connected() as (node, connection):
         await publish(connection, dataId="first")
-        log.take()
-        node.state_machine[VersionState].used = 0
-        assert not (await publish(connection)).body["success"]
-        assert [len(each) for each in log.take()] == [0, 0]
+        state = node.state_machine[VersionState]
+        own, state.used = state.used, 0
+        assert (await publish(connection)).body["success"]
+        assert state.used == own
