@@ -3,8 +3,6 @@
 Each month, a random member is killed and started, and a person takes back a random recent change. Needs Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """`make client-bench`: measure Python clients as applications see them: start, requests, large pushes and memory."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

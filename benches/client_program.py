@@ -3,8 +3,6 @@
 Arguments: `core` or `sdk`, the address of the server, and a folder for the files of the SDK.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

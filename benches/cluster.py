@@ -3,8 +3,6 @@
 Each part starts its own clusters and stops them.
 """
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import json
@@ -16,11 +14,11 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from datetime import datetime
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import cluster_report
 from cluster_catch_up import catch_up_rows
@@ -29,9 +27,6 @@ from cluster_etcd import etcd_rows, find_etcd
 from cluster_nodes import Cluster, Load, Node, connect, publish_over, read, rnacos_cluster, this_cluster, wait_for
 from cluster_report import Row
 from compare_servers import find_load, find_rnacos, machine_facts, raise_open_files_limit
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 WRITER_TIMEOUT_SECONDS = 1.0

@@ -5,10 +5,9 @@ when the third node starts. The limits for log compaction are changed inside the
 them.
 """
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from pathlib import Path
 
 import msgspec
 
@@ -19,10 +18,6 @@ from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.replication import commands
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 KEYS = 10_000
 CONTENT_BYTES = 256

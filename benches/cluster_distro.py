@@ -1,23 +1,19 @@
 """Measures ephemeral instances on three nodes: push latency between nodes, and the restart time of a node."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import statistics
 import subprocess
 import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from cluster_nodes import Cluster, Node, rnacos_cluster, this_cluster, wait_for
 from cluster_report import Row
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 CONSISTENCY_PATH = "/nacos/v3/admin/core/distro/consistency"
 SERVICES = 1_000

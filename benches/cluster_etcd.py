@@ -1,7 +1,5 @@
 """Durable writes beside etcd, with one and with three members. Both sync a write on a majority before they answer."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil
@@ -9,17 +7,12 @@ import statistics
 import subprocess
 import sys
 import urllib.request
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from cluster_nodes import START_SECONDS, Cluster, Node, free_addresses, this_cluster, wait_for
+from cluster_nodes import START_SECONDS, Cluster, Load, Node, free_addresses, this_cluster, wait_for
 from cluster_report import Row
 from compare_servers import reported_version
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
-    from cluster_nodes import Load
 
 ETCD_VERSION = "3.7.4"
 RATIOS_MIN = {1: {1: None, 16: 1.5, 256: 2.0}, 3: {1: None, 16: 1.3, 256: 2.0}}

@@ -1,7 +1,5 @@
 """Clusters of processes for measurements: this server and r-nacos, with the same interface."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json
@@ -9,15 +7,13 @@ import os
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Self
+from pathlib import Path
+from typing import Any, Self
 from urllib.parse import urlencode
 
 from compare_servers import GRPC_OFFSET, RNACOS_START_ATTEMPTS_COUNT, Address, free_port, is_ready, stop
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-    from pathlib import Path
 
 CONFIG_PATH = "/nacos/v1/cs/configs"
 GROUP = "DEFAULT_GROUP"

@@ -5,8 +5,6 @@ load alternate between the two servers, so that other load on the machine affect
 measured on fresh processes.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json
@@ -15,9 +13,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import compare_report as report
 from compare_report import Figure, LoadRow, PushRow, Run
@@ -34,9 +32,6 @@ from compare_servers import (
     rnacos,
     this_server,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 SETTLE_SECONDS = 12.0  # after its start, r-nacos needs several seconds until reads return written data

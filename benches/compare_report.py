@@ -2,16 +2,12 @@
 generator.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import statistics
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
+from typing import Any
 
 BUSY_LIMIT = 0.95  # processor usage of the generator at which it limits the result
 

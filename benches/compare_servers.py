@@ -1,7 +1,5 @@
 """The servers to compare: how to start, find and measure them, and facts about the machine."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import importlib.metadata
@@ -15,12 +13,9 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 Facts = dict[str, str]
 

@@ -3,8 +3,6 @@
 `make delivery-bench` runs it. A case is one application in one round.
 """
 
-from __future__ import annotations
-
 import argparse
 import http.client
 import statistics

@@ -3,8 +3,6 @@
 Each set-up is a new node that gets the same one-line edits of YAML of 5 KB over HTTP. Needs Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import math
@@ -19,7 +17,6 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
 from compare_report import table
@@ -28,6 +25,8 @@ from scale_clients import Http
 
 sys.path.append(str(Path(__file__).parents[1] / "tests"))
 
+from collections.abc import Callable
+
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.changes import CHANGE, list_changes
 from support.node_process import COMMAND, NodeProcess, read_cpu_seconds
@@ -35,9 +34,6 @@ from support.ordinary_site import edit_one_line, make_yaml
 from support.reviews import User
 from support.webhook_receiver import Receiver
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 WRITERS_COUNT = 8
 PUBLICATIONS_COUNT = 600

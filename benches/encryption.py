@@ -1,7 +1,5 @@
 """`make encryption-bench`: compare publications with and without --data-key-file. It takes less than a minute."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

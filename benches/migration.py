@@ -3,8 +3,6 @@
 The exit code is 1 if a run takes longer than 3 minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

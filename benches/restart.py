@@ -1,7 +1,5 @@
 """`make restart-bench`: measure the start of a node, empty and after `kill -9` with many configurations."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

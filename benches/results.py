@@ -3,8 +3,6 @@
 Finished sections are kept until the page is written, so a run that was interrupted continues at the same commit.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

@@ -1,13 +1,12 @@
 """The sections of RESULTS.md. Each function measures with another benchmark, and returns short tables."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import client
 import cluster
@@ -22,10 +21,6 @@ from compare_report import LoadRow, amount, median, push_table, rate, table
 from compare_servers import rnacos, this_server
 from site_report import number
 from site_runs import CAPACITY_CLIENTS, COMPARED_CLIENTS, LARGEST_CLIENTS, LARGEST_OPTIONS, Run
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 Tables = dict[str, str]
 """Texts by the name of their place in RESULTS.md.in."""

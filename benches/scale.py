@@ -5,8 +5,6 @@ heartbeats at the same time, the longest slice of long requests, and memory. Con
 store, services are registered over HTTP.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import pty
@@ -15,20 +13,17 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import compare_report as report
 from compare_servers import machine_facts
 from scale_clients import Grpc, HeartbeatClient, Http
 from scale_node import GROUPS_COUNT, INSTANCES_PER_SERVICE, FullNode, register_services
 from scale_requests import bulk_requests, paged_requests, unpaged_requests
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 ANSWER_MS_AT_MOST = 50.0

@@ -1,7 +1,5 @@
 """Clients of benches/scale.py: one for requests, and one that sends heartbeats every millisecond in its own process."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import select

@@ -4,8 +4,6 @@ Configurations are put directly into the store, because only later requests are 
 HTTP. Each line on stdin is a command, which is answered with a line of JSON on stdout.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import socket

@@ -1,21 +1,18 @@
 """The requests of benches/scale.py: all kinds that list, search or page, in each version of the API."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from scale_node import address_of, key_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from scale_clients import Grpc, Http
 
-NamedRequest: TypeAlias = "tuple[str, Callable[[], object]]"
+type NamedRequest = tuple[str, Callable[[], object]]
 
 V1_CS, V2_CS, V3_CS = "/nacos/v1/cs", "/nacos/v2/cs", "/nacos/v3/admin/cs"
 V1_NS, V2_NS, V3_NS = "/nacos/v1/ns", "/nacos/v2/ns", "/nacos/v3/admin/ns"

@@ -7,8 +7,6 @@ With --standby, half of the clients use a standby site 40 ms away, and a table s
 Other options are passed to `nacos-load site`, for example `--gzip off` or `--slow-every 20`.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 import os

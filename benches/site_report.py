@@ -1,15 +1,11 @@
 """The tables and the chart of `make site-bench`."""
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from dataclasses import dataclass
 from html import escape
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from compare_report import table
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 Phase = dict[str, Any]
 """One line of `nacos-load site`."""

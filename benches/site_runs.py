@@ -1,24 +1,19 @@
 """One run of a whole site: new servers, and the load generator."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import compare
 from cluster_nodes import this_cluster
 from compare_servers import rnacos, this_server
 from site_report import Result
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 COMPARED_CLIENTS = 4_000
 CAPACITY_CLIENTS = (10_000, 18_000)

@@ -4,8 +4,6 @@ Both run all the time, and the runs of each load alternate between them. The loa
 so a machine with two shows less than the full gain of a second thread.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

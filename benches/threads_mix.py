@@ -1,20 +1,15 @@
 """A mix of reads and writes for `make threads`: time spent waiting for locks, and estimates for larger machines."""
 
-from __future__ import annotations
-
 import re
 import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import compare
 import compare_report as report
-from compare_servers import get
-
-if TYPE_CHECKING:
-    from compare_servers import Server
+from compare_servers import Server, get
 
 READS = {"http-list": 0.80, "http-beat": 0.15}
 MIX = READS | {"grpc-register": 0.025, "grpc-config-publish": 0.025}

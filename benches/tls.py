@@ -1,7 +1,5 @@
 """`make tls-bench`: compare encrypted connections with plain ones, with r-nacos and with nginx."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import io
@@ -24,7 +22,7 @@ from compare_servers import (
     rnacos,
     this_server,
 )
-from nacos_core.tools.encryption import tls
+from nacos_core.cli.encryption import tls
 
 BESIDE_PLAIN = (
     compare.load("HTTP instance list", "http-list", 0.6),

@@ -1,7 +1,5 @@
 """`make sites-bench`: the cost and the lag of a standby site behind a round trip of 40 ms. Needs root."""
 
-from __future__ import annotations
-
 import argparse
 import http.client
 import json

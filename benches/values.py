@@ -5,8 +5,6 @@ Rounds alternate: one changes the secret, the next applies the same change to th
 for a missing configuration again and again. Python answers that, so its longest wait shows how long the node was busy.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import statistics
@@ -15,15 +13,13 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlencode
 
 from compare_servers import free_port
 from scale_clients import Http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 ADMIN = "/nacos/v3/admin/cs"
 FORM = "application/x-www-form-urlencoded"

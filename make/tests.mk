@@ -127,7 +127,7 @@ test-stateful: extension .venv/.test-tools
 
 ## model: check the model of eras with Spin; needs spin
 model: extension .venv/.test-tools
-	$(BIN)/python -m pytest tests/features/sites/test_era_model.py --verbose -raP
+	$(BIN)/python -m pytest tests/features/cluster/sites/test_era_model.py --verbose -raP
 
 ## verify: linters, type checks and the rules for sources and pages; changes nothing
 verify: verify-python verify-rust

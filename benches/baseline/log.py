@@ -109,7 +109,7 @@ class PlainLog:
             excess -= len(last)
 
     @classmethod
-    def recover(cls, file: FileIO) -> "PlainLog":
+    def recover(cls, file: FileIO) -> PlainLog:
         """Read a log from a file and verify all records."""
         log = cls(file)
         unpack, size = HEADER.unpack_from, HEADER.size

@@ -1,18 +1,17 @@
 """Write docs/reference/api.md from the signatures and docstrings of the public API: run `make api`."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re
 import textwrap
+from annotationlib import Format
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from importlib import import_module
 from itertools import pairwise
 from pathlib import Path
 from pkgutil import iter_modules
-from typing import Any, Literal, NamedTuple, Unpack, get_args, get_origin
+from typing import Any, Literal, NamedTuple, TypeAliasType, Unpack, get_args, get_origin
 
 import nacos_core
 from nacos_core import _core, results, testing
@@ -24,6 +23,7 @@ from nacos_core.client.administration.naming import Services, StoredInstance
 from nacos_core.client.administration.webhooks import WebhookSettings
 from nacos_core.client.diagnosis import Finding
 from nacos_core.client.parts import LazyPart
+from nacos_core.common.objections import ObjectionCode
 from nacos_core.common.own_servers import ClientOptions
 from nacos_core.domain.backups import Description
 from nacos_core.domain.naming.model import ServicePage
@@ -90,13 +90,16 @@ def list_results() -> Iterator[Entry]:
     known |= {each.__name__: each for each in (Backup, Description, Finding, StoredInstance)}
     parts = [Configurations, Services, *(each.value for each in list_parts())]
     texts = [
-        str(method.__annotations__["return"]) for part in parts for name, method in vars(part).items() if name[0] != "_"
+        inspect.get_annotations(method, format=Format.STRING)["return"]
+        for part in parts
+        for name, method in vars(part).items()
+        if name[0] != "_"
     ]
     for text in texts:
         for name in re.findall(r"\w+", text):
             if found := known.pop(name, None):
                 yield Entry(name, found)
-                texts.extend(str(inspect.get_annotations(base)) for base in found.__mro__)
+                texts.extend(str(inspect.get_annotations(base, format=Format.STRING)) for base in found.__mro__)
 
 
 CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
@@ -269,6 +272,7 @@ def spell_out(annotation: ast.expr, owner: type) -> str:
     """Return an annotation, with its texts in the place of a name for them."""
     text = ast.unparse(annotation)
     alias = getattr(inspect.getmodule(owner), text, None)
+    alias = alias.__value__ if list_aliases(alias) else alias
     return str(alias) if get_origin(alias) is Literal else text
 
 
@@ -279,6 +283,13 @@ def class_body(value: type) -> list[ast.stmt]:
     return next(node.body for node in classes if node.name == value.__name__)
 
 
+def list_aliases(annotation: object) -> list[TypeAliasType]:
+    """Return the aliases in an annotation. The page shows what they stand for, apart from long lists of codes."""
+    if isinstance(annotation, TypeAliasType):
+        return [] if annotation is ObjectionCode else [annotation]
+    return [alias for each in get_args(annotation) for alias in list_aliases(each)]
+
+
 class Short:
     """An annotation without the names of modules."""
 
@@ -286,6 +297,8 @@ class Short:
         if get_origin(annotation) is Unpack:  # each version of Python spells it differently
             annotation = f"Unpack[{get_args(annotation)[0].__name__}]"
         self._text = short(inspect.formatannotation(annotation))
+        for alias in list_aliases(annotation):
+            self._text = re.sub(rf"\b{alias.__name__}\b", repr(Short(alias.__value__)), self._text)
 
     def __repr__(self) -> str:
         return self._text
@@ -293,7 +306,7 @@ class Short:
 
 def signature(function: Callable[..., Any], call: str) -> list[str]:
     """Return a code block with the call of a function, its parameters, and the type of its result."""
-    found = inspect.signature(function)
+    found = inspect.signature(function, annotation_format=Format.FORWARDREF)
     result = function if inspect.isclass(function) else found.return_annotation
     statement = "await " if inspect.iscoroutinefunction(function) and not call.startswith("client.") else ""
     if block := BLOCKS.get(get_origin(result)):
@@ -361,7 +374,7 @@ def inline(text: str) -> str:
 
 def short(annotation: str) -> str:
     """Remove the modules from the names of types."""
-    annotation = re.sub(r"ForwardRef\((.*?)\)", r"\1", annotation)
+    annotation = re.sub(r"ForwardRef\((.*?), owner=.*?>\)", r"\1", annotation)
     return re.sub(r"\b(?:\w+\.)+(?=\w)", "", annotation).translate({ord("'"): None, ord('"'): None})
 
 

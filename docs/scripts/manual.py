@@ -4,8 +4,6 @@ The pages link to files of the checkout, as a Git host shows them. This program 
 makes a page of each linked source file or folder, and runs Zensical there. docs/README.md gives the navigation.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import posixpath

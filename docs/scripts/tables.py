@@ -1,11 +1,9 @@
 """Writes the parts of the reference that follow from the code. They stand below a mark, at the end of their pages."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from fnmatch import fnmatch
 from itertools import groupby
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from reference import arguments
 from reference.commands import list_commands
@@ -13,18 +11,14 @@ from reference.limits import list_limits
 from reference.metrics import list_metrics
 
 from nacos_core.domain.releases import RELEASES
-from nacos_core.features.review.commands.guarded import Guarded
+from nacos_core.features.changes.review.commands.guarded import Guarded
 from nacos_core.features.webhooks.commands import AddTarget
 from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
+from nacos_core.replication.commands import Command
 from nacos_core.settings import OPTIONS
 from nacos_core.settings.parsers import Number
 from nacos_core.system.trouble_kinds import KINDS
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from nacos_core.replication.commands import Command
 
 MARK = "<!-- `make api` writes the rest of this page -->"
 

@@ -3,8 +3,6 @@
 Each translation ends with a comment that holds a digest of the English text. A style test compares it.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import re

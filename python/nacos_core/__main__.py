@@ -1,5 +1,5 @@
 """``python -m nacos_core``."""
 
-from nacos_core.tools.cli import main
+from nacos_core.cli import main
 
 raise SystemExit(main())

@@ -49,7 +49,7 @@ class CoreMissing(NacosCoreError, ImportError):
     """This installation is the wheel for any platform, which has no Rust core and therefore no node."""
 
     @classmethod
-    def of(cls, subject: str) -> "CoreMissing":
+    def of(cls, subject: str) -> CoreMissing:
         """Build the error for something that needs the core, such as "a node"."""
         return cls(
             f"{subject} needs the Rust core, but this installation of nacos-core has only the client and the commands "
@@ -179,7 +179,7 @@ class CasMismatch(CommandRefused, ServerRefused):
         super().__init__(message, code)
 
     @classmethod
-    def after(cls, change_id: str, data_id: str, *, is_removed: bool) -> "CasMismatch":
+    def after(cls, change_id: str, data_id: str, *, is_removed: bool) -> CasMismatch:
         """Build the error that names the other change. It begins with the text of Nacos, which programs look for."""
         return cls(f"{cls()} {data_id} was {'removed' if is_removed else 'last changed'} by {change_id}")
 

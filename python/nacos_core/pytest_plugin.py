@@ -5,19 +5,21 @@ is not in the package ``testing``, because that package loads the server.
 """
 
 import sys
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from importlib.machinery import PathFinder
+from importlib.machinery import ModuleSpec, PathFinder
+from types import ModuleType
 from typing import TYPE_CHECKING, Final
 
 import pytest
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-    from importlib.machinery import ModuleSpec
-    from types import ModuleType
+    import nacos_core.testing
 
-    from nacos_core.client.blocking import BlockingClient
-    from nacos_core.testing import Cluster, Server
+# Pytest 8 evaluates the annotations of fixtures, but it does not look into an alias.
+type BlockingClient = nacos_core.BlockingClient
+type Cluster = nacos_core.testing.Cluster
+type Server = nacos_core.testing.Server
 
 _RESET_SECONDS: Final = 60.0
 """Maximum time for clients to return to the start data."""
@@ -31,18 +33,18 @@ class _OwnModules:
     """
 
     @staticmethod
-    def find_spec(name: str, path: "Sequence[str] | None", target: "ModuleType | None" = None) -> "ModuleSpec | None":
+    def find_spec(name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         return PathFinder.find_spec(name, path, target) if name.startswith("nacos_core.") else None
 
 
 sys.meta_path.insert(0, _OwnModules)
 
 
-_application_servers: "Final[dict[pytest.Config, Server]]" = {}
+_application_servers: Final[dict[pytest.Config, Server]] = {}
 """For each test run, the server that the environment names, with the namespace of the application."""
 
 
-def pytest_addoption(parser: "pytest.Parser") -> None:
+def pytest_addoption(parser: pytest.Parser) -> None:
     """Declare the options of the configuration file."""
     parser.addini(
         "nacos_environment",
@@ -58,7 +60,7 @@ def pytest_addoption(parser: "pytest.Parser") -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)  # before all others, because pytest-django imports the settings in this hook
-def pytest_load_initial_conftests(early_config: "pytest.Config") -> "Iterator[None]":
+def pytest_load_initial_conftests(early_config: pytest.Config) -> Iterator[None]:
     """Start the server for clients that are created at import, if the configuration asks for it."""
     if early_config.getini("nacos_environment"):
         from nacos_core.common.names import namespace_of
@@ -82,7 +84,7 @@ def pytest_load_initial_conftests(early_config: "pytest.Config") -> "Iterator[No
     yield
 
 
-def pytest_exception_interact(call: "pytest.CallInfo[object]", report: "pytest.CollectReport") -> None:
+def pytest_exception_interact(call: pytest.CallInfo[object], report: pytest.CollectReport) -> None:
     """Name the remedy if an application finds no server or no configuration while a test file imports it."""
     errors = sys.modules.get("nacos_core.client.errors")
     if call.when == "collect" and call.excinfo is not None and errors is not None:
@@ -93,7 +95,7 @@ def pytest_exception_interact(call: "pytest.CallInfo[object]", report: "pytest.C
 
 
 @contextmanager
-def _run_server(config: "pytest.Config") -> "Iterator[Server]":
+def _run_server(config: pytest.Config) -> Iterator[Server]:
     from nacos_core import testing
 
     folder = config.getini("nacos_seeds")
@@ -109,7 +111,7 @@ def _run_server(config: "pytest.Config") -> "Iterator[Server]":
                 client.session.outages.close()  # the end of this server is worth no warning
 
 
-def _reset_with_clients(server: "Server") -> None:
+def _reset_with_clients(server: Server) -> None:
     """Restore the start data, also in the clients that live longer than a test."""
     from nacos_core.client import catching_up
 
@@ -129,7 +131,7 @@ def _fail_without_core() -> None:
 
 
 @pytest.fixture(scope="session")
-def _nacos_core_server(pytestconfig: "pytest.Config") -> "Iterator[Server]":
+def _nacos_core_server(pytestconfig: pytest.Config) -> Iterator[Server]:
     _fail_without_core()
     if (server := _application_servers.get(pytestconfig)) is not None:
         yield server
@@ -139,7 +141,7 @@ def _nacos_core_server(pytestconfig: "pytest.Config") -> "Iterator[Server]":
 
 
 @pytest.fixture
-def nacos_server(_nacos_core_server: "Server", pytestconfig: "pytest.Config") -> "Iterator[Server]":
+def nacos_server(_nacos_core_server: Server, pytestconfig: pytest.Config) -> Iterator[Server]:
     """A Nacos server with an empty namespace for this test: ``nacos_server.namespace_id``.
 
     All tests of a process share the server. Its data, requests and faults end with the test. With the option
@@ -155,7 +157,7 @@ def nacos_server(_nacos_core_server: "Server", pytestconfig: "pytest.Config") ->
 
 
 @pytest.fixture
-def nacos_client(nacos_server: "Server") -> "Iterator[BlockingClient]":
+def nacos_client(nacos_server: Server) -> Iterator[BlockingClient]:
     """A blocking client for the namespace of ``nacos_server``."""
     import nacos_core
 
@@ -164,7 +166,7 @@ def nacos_client(nacos_server: "Server") -> "Iterator[BlockingClient]":
 
 
 @pytest.fixture
-def nacos_cluster(pytestconfig: "pytest.Config") -> "Iterator[Cluster]":
+def nacos_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """A new cluster with three members."""
     _fail_without_core()
     from nacos_core import testing

@@ -3,8 +3,6 @@
 The arguments are the folder that keeps the interpreter, and the wheel. Further arguments are for pytest.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,20 +1,15 @@
 """Members on arm64 and on x86-64 form one cluster, and read each other's files. `make test-arm64` runs these tests."""
 
-from __future__ import annotations
-
 import os
 import platform
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from arm64.qemu import PYTHON_VARIABLE
 from support.cluster_process import ClusterProcess, is_running, wait_published, wait_ready
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 WRITES_COUNT = 5
 """Through each running member, before each kill and after it. An emulated member cannot follow endless writes."""

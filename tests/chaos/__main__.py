@@ -1,7 +1,5 @@
 """`make chaos`: official clients use a cluster while faults follow each other. See docs/development/chaos.md."""
 
-from __future__ import annotations
-
 import argparse
 import random
 import shutil

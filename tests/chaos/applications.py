@@ -1,9 +1,8 @@
 """The applications of a run: official clients that know all members, and report to the judge."""
 
-from __future__ import annotations
-
 import threading
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
@@ -18,8 +17,6 @@ from support.patience import PATIENCE_S
 from support.tools import need
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from chaos.security import Security
     from support.node_process import NodeProcess
 

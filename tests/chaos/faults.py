@@ -1,12 +1,11 @@
 """The faults, their random sequence, and the operator who repairs the cluster after each."""
 
-from __future__ import annotations
-
 import random
 import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any
@@ -17,8 +16,6 @@ from support.patience import PATIENCE_S
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from support.network_namespaces import NamespaceCluster
     from support.node_process import NodeProcess
 

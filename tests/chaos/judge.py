@@ -1,16 +1,13 @@
 """Compares the observations of a run with the promises. The time is an argument, in seconds since the start."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
-
     from chaos.memory import MemoryWatch
 
 LOST_WRITES = "lost writes"

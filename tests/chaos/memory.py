@@ -1,13 +1,8 @@
 """The memory of the members during a run, and the rule that tells a creep from a step."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 CREEP_MIB_PER_MINUTE = 0.25
 """The allowed growth. Bounded caches, such as that of the log, need a part of it while they fill."""

@@ -1,12 +1,11 @@
 """One run: a cluster, its applications, and one fault after another."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import time
+from collections.abc import Callable, Iterable
 from math import inf
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 from chaos.applications import APPLICATIONS, BOUNDS_S, STEADY, Applications, build_applications, listed
 from chaos.faults import KINDS, RECOVERY_S, BrokenPromise, Fault, Operator, holds, wait_for
@@ -17,10 +16,6 @@ from support.cluster_process import ClusterProcess, is_running
 from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.patience import PATIENCE_S
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-    from pathlib import Path
 
 CALM_S = 3.5
 """Time before each fault. A Java client that was moved registers again within 3 s."""

@@ -1,28 +1,25 @@
 """Authentication and TLS of a run: the options of the members, and the settings of their clients."""
 
-from __future__ import annotations
-
 import copy
 import secrets
 import ssl
 import subprocess
 import time
+from collections.abc import Sequence
 from contextlib import redirect_stdout
 from io import StringIO
 from math import inf
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from chaos.faults import RECOVERY_S, wait_for
-from nacos_core.tools.encryption import tls
+from nacos_core.cli.encryption import tls
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.cluster_process import ClusterProcess, ask
 from support.patience import PATIENCE_S
 from support.reviews import User
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
-
     from harness import ClientKind
     from support.node_process import NodeProcess
 

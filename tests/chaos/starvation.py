@@ -3,19 +3,15 @@
 The member's own log is no proof: it says "did not run" also while one of its own calls blocks.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import NamedTuple, Self
 
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 STARVED_S = TIMEOUT_SECONDS_MAX / 2
 """A member is starved if it loses this much of one election timeout."""

@@ -1,7 +1,5 @@
 """The judge of `make chaos` finds each kind of broken promise, and the seed determines the faults."""
 
-from __future__ import annotations
-
 from itertools import islice
 
 import pytest

@@ -1,17 +1,12 @@
 """The quick form of `make chaos`: each fault once, and only as long as it needs to do harm."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from chaos.bounds import SLACK_S
 from chaos.faults import KINDS, Fault
 from chaos.run import run
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 FAULTS = (
     Fault("isolation", 22, hits_leader=False),

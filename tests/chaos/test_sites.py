@@ -1,10 +1,10 @@
 """The guide of two sites, with a real link between them and official clients. See docs/development/chaos.md."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -20,16 +20,12 @@ from harness import Client, instance, unique
 from support.cluster_process import ask, is_published, is_ready, publish, read, wait_ready, wait_until
 from support.network_namespaces import PORT, require_namespaces
 from support.patience import PATIENCE_S
-from support.porcupine import judge
+from support.porcupine import Judge, judge
 from support.site_namespaces import ROUND_TRIP_S, SHARED_ADDRESS, SiteCluster
 from support.tools import need
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-    from pathlib import Path
-
     from support.node_process import NodeProcess
-    from support.porcupine import Judge
 
 __all__ = ["judge"]
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(1800)]  # the clients may have to be built

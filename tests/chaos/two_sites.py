@@ -1,12 +1,11 @@
 """The people of two sites: an operator who types the commands of the guide, and the applications of each site."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess
 import threading
 import time
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -20,8 +19,6 @@ from support.node_process import COMMAND, clean_environment
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from chaos.security import Security
     from support.site_namespaces import SiteCluster
 

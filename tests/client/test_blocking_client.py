@@ -1,13 +1,12 @@
 """The blocking client against real nodes: in threads, forked processes, and at the end of a program."""
 
-from __future__ import annotations
-
 import inspect
 import signal
 import subprocess
 import sys
 import threading
 import traceback
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
@@ -29,8 +28,6 @@ from support.patience import PATIENCE_S
 from support.ports import closed_address
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from support.node_thread import NodeThread
 
 INTERNAL = {"changed", "pushed", "register_before_move", "run", "run_reconnects", "run_saving"}

@@ -1,11 +1,10 @@
 """The client against real nodes, under trio and under asyncio."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import anyio
 import httpx
@@ -14,21 +13,14 @@ import pytest
 
 import nacos_core
 from nacos_core import limits
-from nacos_core.client import AccessDenied, Instance, ServerRefused, Unreachable, open_client
+from nacos_core.client import AccessDenied, Client, Instance, ServerRefused, Unreachable, open_client
 from nacos_core.client.login import Login, _LoggedIn
-from nacos_core.client.servers import parse_servers
+from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.errors import AlreadyExists, CasMismatch, SettingsError
 from support.client_runs import addresses, eventually, next_state, run, until
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from nacos_core.client import Client
-    from nacos_core.client.servers import ServerAddress
-
 
 # --- configuration
 

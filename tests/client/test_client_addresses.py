@@ -1,14 +1,14 @@
 """Clients and commands reach a server behind a proxy or with a context path, and name the remedy if they do not."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import socket
 import ssl
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -23,6 +23,7 @@ from nacos_core.node import run_node
 from nacos_core.node.background import Background
 from nacos_core.settings import Settings
 from nacos_core.system.authorities import trusting
+from nacos_core.testing import Server
 from nacos_core.testing.clock import MovableClock
 from support import stopped
 from support.paths import CERTIFICATE
@@ -30,11 +31,6 @@ from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from nacos_core.testing import Server
-
     Command = Callable[..., tuple[int, str, str]]
 
 LOGIN = ("--username", "nacos", "--password", "nacos")
@@ -299,7 +295,7 @@ def test_given_authority_is_not_checked_strictly(monkeypatch: pytest.MonkeyPatch
 def test_all_commands_follow_one_login_rule(
     server: Server, command: Command, monkeypatch: pytest.MonkeyPatch, arguments
 ) -> None:
-    monkeypatch.setattr("nacos_core.tools.shared.credentials._has_terminal", lambda: False)
+    monkeypatch.setattr("nacos_core.cli.shared.credentials._has_terminal", lambda: False)
 
     def result(*options: str) -> tuple[int, str]:
         return command(server.url, *arguments, *options)[::2]

@@ -1,11 +1,10 @@
 """The routes that administer configurations, against servers of 3.x and against older ones without the v3 API."""
 
-from __future__ import annotations
-
 import http.client
 import io
 import socket
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
@@ -23,8 +22,6 @@ from support.ports import closed_address
 from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from support.node_thread import NodeThread
 
 

@@ -1,20 +1,15 @@
 """The client against recorded responses of an official Nacos server."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import anyio
+import pytest
 
 from nacos_core.client import open_client, session
 from nacos_core.client.connection import Connection
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    import pytest
 
 RECORDED = json.loads((Path(__file__).parent / "recorded" / "nacos-2.5.1.json").read_text())
 

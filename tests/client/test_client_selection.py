@@ -1,10 +1,10 @@
 """``select_one`` and lists of instances: they follow changes, and survive an outage of the servers."""
 
-from __future__ import annotations
-
 import json
 import urllib.parse
 import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import anyio
@@ -15,6 +15,7 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.client import AccessDenied, Instance, Unreachable, naming, open_client
 from nacos_core.errors import SettingsError
+from nacos_core.testing import Server
 from support import stopped
 from support.client_runs import addresses, eventually, run
 from support.cluster_process import wait_until
@@ -22,11 +23,7 @@ from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
     from nacos_core.client.blocking import BlockingClient
-    from nacos_core.testing import Server
     from support.node_thread import NodeThread
 
 SEEDS = {

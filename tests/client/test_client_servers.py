@@ -1,29 +1,23 @@
 """The client while servers fail, return and redirect it, under trio and under asyncio."""
 
-from __future__ import annotations
-
 import random
 import socket
 from contextlib import AsyncExitStack, ExitStack
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import anyio
 import anyio.lowlevel
 import httpx
 import pytest
 
-from nacos_core.client import Instance, Unreachable, open_client
+from nacos_core.client import Client, Instance, Unreachable, open_client
 from nacos_core.errors import OutcomeUnknown
 from support.client_runs import addresses, eventually, next_state, run, until
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.ports import closed_address
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from nacos_core.client import Client
 
 
 def test_client_restores_state_after_server_restart(backend: str, node: NodeThread) -> None:

@@ -1,10 +1,10 @@
 """The client watches which services exist."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import anyio
 import pytest
@@ -12,16 +12,10 @@ import trio
 
 from nacos_core.client import ServerRefused, ServiceName, open_client
 from nacos_core.client.outages import Outages
-from nacos_core.client.services import ServiceWatches, check_pattern, matches_pattern
+from nacos_core.client.services import Names, ServiceWatches, check_pattern, matches_pattern
 from nacos_core.errors import SettingsError
 from support.client_runs import next_state, run, until
 from support.node_thread import NodeThread
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
-
-    from nacos_core.client.services import Names
 
 
 def names(found: Names) -> list[str]:

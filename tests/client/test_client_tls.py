@@ -1,11 +1,11 @@
 """The client uses TLS for https:// URLs, under trio and under asyncio."""
 
-from __future__ import annotations
-
 import ssl
+from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import anyio
 import h2.config
@@ -25,10 +25,6 @@ from support.client_runs import run
 from support.node_thread import NodeThread
 from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
-    from pathlib import Path
 
 """Self-signed certificate with its key, for localhost and 127.0.0.1. Only tests use it."""
 PASSWORD = "correct horse battery staple"

@@ -1,26 +1,23 @@
 """Administration concludes nothing from the data of a member that no leader confirms, and repeats no write."""
 
-from __future__ import annotations
-
 import io
 import zipfile
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 import nacos_core
 from nacos_core.client.http import api
-from nacos_core.server.standing.driver import MemberHealth
-from nacos_core.server.standing.pauses import Pauses
+from nacos_core.server.readiness.driver import MemberHealth
+from nacos_core.server.readiness.pauses import Pauses
 from support import stopped
 from support.commands import Commands
 from support.patience import PATIENCE_S
 from support.terminals import type_in
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     from nacos_core.testing import Cluster
 
 OLD, NEW = "pool: 5\n", "pool: 0\n"

@@ -1,17 +1,16 @@
 """The HTTP connections of the client, with a server that sends given bytes."""
 
-from __future__ import annotations
-
 import gzip
 import re
 import socket
 import ssl
 import struct
 import threading
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, suppress
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import anyio
 import pytest
@@ -26,9 +25,6 @@ from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
 from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 SEVEN = b'HTTP/1.1 200 OK\r\nContent-Length: 19\r\n\r\n{"code":0,"data":7}'

@@ -1,7 +1,5 @@
 """A read waits for the client's own write only at Nacos, and only for a limited time."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import Any

@@ -5,8 +5,9 @@ import json
 import os
 from dataclasses import dataclass, field
 from datetime import date, timedelta
+from logging import Logger
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NewType, TypeAliasType, TypedDict
+from typing import Annotated, Any, ClassVar, Literal, NewType, TypeAliasType, TypedDict
 
 import msgspec
 import pydantic
@@ -15,9 +16,6 @@ from pydantic.alias_generators import to_camel
 
 from nacos_core import SettingsError
 from support.settings import LIBRARIES, build, declare, refuse
-
-if TYPE_CHECKING:
-    from logging import Logger
 
 each_library = pytest.mark.parametrize("library", LIBRARIES)
 each_mode = pytest.mark.parametrize("spring", [False, True])
@@ -287,7 +285,7 @@ def test_placeholder_without_a_value_stays_with_a_warning(caplog) -> None:
 
 
 class Early(pydantic.BaseModel):
-    later: "Later"
+    later: Later
 
 
 class Later(pydantic.BaseModel):

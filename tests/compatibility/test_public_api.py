@@ -1,7 +1,5 @@
 """One API everywhere: nodes and clients return the same objects, and every public name has its documentation."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import subprocess

@@ -1,10 +1,9 @@
 """Cluster formation: the decisions of a node, and its requests until its membership is certain."""
 
-from __future__ import annotations
-
 import random
+from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -21,9 +20,6 @@ from nacos_core.errors import CallRefused, PeerUnreachable
 from nacos_core.system.identity import load_identity, remember
 from nacos_core.system.storage import Folder
 from nacos_core.system.supervision import Supervisor
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 NAMES = ("a:8848", "b:8848", "c:8848")
 LISTED = ",".join(NAMES)

@@ -1,7 +1,5 @@
 """Age of forwarded requests. The receiver computes it with its own clock only."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import pytest

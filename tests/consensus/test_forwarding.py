@@ -1,8 +1,6 @@
 """Forwarding of requests to the responsible member, with the local node as a fallback."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Awaitable, Callable
 
 import pytest
 import trio
@@ -23,9 +21,6 @@ from nacos_core.errors import (
     Overloaded,
     PeerUnreachable,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
 
 REGISTER = b"POST /nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=%d HTTP/1.1\r\nHost: h\r\n\r\n"
 PEER = Identity("b", "b:1", "c")

@@ -1,15 +1,15 @@
 """Full disk: a node refuses changes of stored data and keeps serving everything else."""
 
-from __future__ import annotations
-
 import random
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
 import trio.testing
 
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
@@ -20,14 +20,8 @@ from simulation.invariants import Invariants
 from simulation.links import LinkProfile
 from simulation.node import Host, NodeProfile
 from simulation.nodes.storage import SimulatedStorage
-from simulation.state import Operation, encode
+from simulation.state import Applied, Operation, encode
 from simulation.timeline import Timeline
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
-
-    from nacos_core.consensus.raft.replica import Replica
-    from simulation.state import Applied
 
 
 @asynccontextmanager

@@ -1,7 +1,5 @@
 """Visibility of changes: after all live members have applied them, or after a time limit."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse

@@ -1,7 +1,6 @@
 """Applications that register, subscribe and listen over gRPC."""
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
@@ -9,8 +8,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from support.node_process import NodeProcess
 
 

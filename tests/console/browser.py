@@ -5,20 +5,13 @@ As a program, it takes a screenshot of a view of a running node::
     python tests/console/browser.py 'http://127.0.0.1:8848/nacos/ui/configs' list.png --small --dark --language zh
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
-from playwright.sync_api import sync_playwright
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Browser, BrowserContext
+from playwright.sync_api import Browser, BrowserContext, sync_playwright
 
 NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 """The first one needs the least processor time."""

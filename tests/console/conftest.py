@@ -1,29 +1,24 @@
 """Fixtures for the tests of the web console. All tests share one node, one with authentication, and one browser."""
 
-from __future__ import annotations
-
 import asyncio
-from typing import TYPE_CHECKING, Any, Protocol
+from asyncio import AbstractEventLoop
+from collections.abc import Callable, Iterator
+from typing import Any, Protocol
 
 import pytest
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect
 
 from console.browser import CHROMIUM, SMALL, WIDE, new_context, started_browser
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop
-    from collections.abc import Callable, Iterator
 
-    from playwright.sync_api import Browser, ConsoleMessage, Error, Page
+class OpenView(Protocol):
+    """Opens a view of the console, such as ``configs?namespace=dev``, in a fresh profile."""
 
-    class OpenView(Protocol):
-        """Opens a view of the console, such as ``configs?namespace=dev``, in a fresh profile."""
-
-        def __call__(self, path: str, node: NodeProcess | None = None, **options: Any) -> Page: ...
+    def __call__(self, path: str, node: NodeProcess | None = None, **options: Any) -> Page: ...
 
 
 AXE = Axe().axe_script

@@ -1,24 +1,18 @@
 """The views of users, their roles and permissions."""
 
-from __future__ import annotations
-
 import re
 import time
 from typing import TYPE_CHECKING, Any
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors
-from support.accounts import ADMINISTRATOR_PASSWORD, log_in
+from console.conftest import OpenView, accessibility_errors
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 

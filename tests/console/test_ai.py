@@ -1,25 +1,19 @@
 """The view of the AI registry. Its parts for MCP servers are in test_namespaces.py, under their former addresses."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from nacos_core.domain.ai import archives
 from support.ai_samples import REMOTE_SERVER
 from support.node_process import NodeProcess
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from console.conftest import OpenView
 
 MARKUP = "<img src=x id=injected>"
 

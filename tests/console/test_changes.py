@@ -1,33 +1,23 @@
 """The page Changes, as the person on call and a reviewer use it."""
 
-from __future__ import annotations
-
 import json
 import re
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import CONFIG, publish, published
 from console.test_review import log_in
 from console.test_services import instances, register
-from support.accounts import ADMINISTRATOR_PASSWORD
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.keys import change
 from support.node_process import NodeProcess
 from support.reviews import KEY, Team, User, id_of
 from support.webhook_receiver import Receiver
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
 
 SITE = "https://nacos.example.com"
 VALUE = "/nacos/v3/admin/cs/value"

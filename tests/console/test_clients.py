@@ -1,17 +1,14 @@
 """The views of connected clients in a browser."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from support.wire import phrases
 from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

@@ -1,23 +1,19 @@
 """The view of the cluster: members, leadership and charts."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_services import register
 from support.cluster_process import ClusterProcess, wait_for_log
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 WITHIN_MS = PATIENCE_S * 1000

@@ -1,24 +1,16 @@
 """The list and the editor of configurations in a browser."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors, watch_traces
+from console.conftest import OpenView, accessibility_errors, watch_traces
 from support.node_process import NodeProcess
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
 
 CONFIG = "/nacos/v3/console/cs/config"
 

@@ -1,12 +1,10 @@
 """Delivery of configurations in a browser: clients that are behind are found and become current."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Route, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import publish
 from features.config.wire.test_console_configs import md5
 from support.patience import PATIENCE_S
@@ -14,9 +12,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Route
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

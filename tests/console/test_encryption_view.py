@@ -1,23 +1,16 @@
 """The view of the cluster shows how far each member has encrypted its data."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from nacos_core._core import DataKeys
 from nacos_core.system.data_keys import format_secrets
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from console.conftest import OpenView
 
 SECRETS = [b"n" * 32, b"o" * 32]
 

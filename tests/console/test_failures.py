@@ -1,22 +1,17 @@
 """Refusals and failures appear as such: never as an empty list, and never as the last good state."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Route, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_services import register
 from console.test_shell import log_in
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Route
-
-    from console.conftest import OpenView
     from support.accounts import Accounts
     from support.node_process import NodeProcess
 

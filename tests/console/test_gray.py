@@ -1,12 +1,10 @@
 """Gray releases in a browser: create one, see who gets it, widen it, and release it to all."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import publish, published
 from console.test_replace import preview
 from features.config.wire.test_console_configs import get, md5
@@ -14,7 +12,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

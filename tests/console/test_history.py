@@ -1,18 +1,15 @@
 """The history of configurations in a browser: find a removed one, compare its versions, and restore one."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import CONFIG, publish, published
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

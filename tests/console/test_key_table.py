@@ -1,14 +1,12 @@
 """The table of the keys of one configuration."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
-from console.conftest import accessibility_errors, watch_traces
+from console.conftest import OpenView, accessibility_errors, watch_traces
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish, published
 from console.test_failures import fail_as_a_proxy
@@ -18,9 +16,6 @@ from support.reviews import PROTECTION, User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
     from support.accounts import Accounts
     from support.node_process import NodeProcess
 

@@ -1,7 +1,5 @@
 """The table of keys gives the application what the user means: switches, lists by item, and questions about types."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from datetime import datetime, timedelta
@@ -9,9 +7,9 @@ from typing import TYPE_CHECKING, get_args
 
 import pytest
 import yaml
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish, published
 from console.test_key_table import button, open_keys, review
@@ -21,9 +19,6 @@ from nacos_core.results.keys import WarningCode
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 CONTENT = """\

@@ -1,12 +1,10 @@
 """A view looks the same from whichever view the user comes, and its tabs and buttons keep their places."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
 from console.test_configs import publish
 from console.test_key_table import CONTENT, button
@@ -14,8 +12,6 @@ from console.test_sources import FILES
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
     from console.conftest import OpenView
     from support.node_process import NodeProcess
 

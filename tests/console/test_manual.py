@@ -1,24 +1,17 @@
 """The site of the manual, built from a small checkout. CI builds the real one with `make docs`."""
 
-from __future__ import annotations
-
 import runpy
 import subprocess
 import threading
+from collections.abc import Iterator
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, Page, expect
 
 from console.browser import new_context
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Browser, Page
 
 BUILD = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "manual.py"))["build"]
 FILES = {

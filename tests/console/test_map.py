@@ -1,24 +1,19 @@
 """The map of a service: its callers, and the services that it calls."""
 
-from __future__ import annotations
-
 import re
 from itertools import combinations
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
 from console.applications import Applications
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_review import log_in
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
     from support.accounts import Accounts
     from support.node_process import NodeProcess
 

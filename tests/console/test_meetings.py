@@ -1,30 +1,23 @@
 """Dialogs show the forecast of the node before a write, and its receipt afterwards."""
 
-from __future__ import annotations
-
 import zipfile
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import publish, published
 from console.test_key_table import button, review
 from console.test_replace import preview
 from features.config.wire.test_console_configs import md5
-from nacos_core import Steps, connect
+from nacos_core import BlockingClient, Steps, connect
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
-    from nacos_core import BlockingClient
     from support.node_process import NodeProcess
 
 NAME, CONTENT = "a.yaml", "pool: 5\nlevel: 1\n"

@@ -1,21 +1,16 @@
 """The editor in a browser keeps the changes of colleagues: contents and attributes are merged."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import CONFIG, publish, published
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

@@ -1,12 +1,11 @@
 """The console works wherever it is mounted: under a context path, and behind nginx with its usual settings."""
 
-from __future__ import annotations
-
 import subprocess
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, Page, expect
 
 from console.conftest import new_page
 from console.test_shell import log_in
@@ -17,12 +16,6 @@ from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
 from support.wire import phrases
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from playwright.sync_api import Browser, Page
 
 NGINX = """
 daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}

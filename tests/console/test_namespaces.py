@@ -1,18 +1,15 @@
 """The views of namespaces, quotas, locks and MCP servers."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

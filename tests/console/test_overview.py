@@ -1,17 +1,16 @@
 """The first page: what needs attention, for each kind of user."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, Route, expect
 
 from console.applications import Applications
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish
 from console.test_failures import fail_as_a_proxy
@@ -22,11 +21,6 @@ from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
-    from playwright.sync_api import Locator, Page, Route
-
-    from console.conftest import OpenView
     from support.accounts import Accounts
 
 CLIENT = "/nacos/v3/client/cs/config"

@@ -1,7 +1,5 @@
 """The node serves the files of the console, and the endpoints that only the console needs."""
 
-from __future__ import annotations
-
 import gzip
 import re
 from functools import partial

@@ -1,29 +1,23 @@
 """The dialog for publishing: now, in steps and at a time, with and without a protection."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish, published
 from console.test_review import log_in
 from console.test_values import TEMPLATE, VALUE, append_and_review, served
-from support.accounts import ADMINISTRATOR_PASSWORD
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.patience import wait_until
 from support.reviews import PROTECTION, User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 ROLLOUT = "/nacos/v3/admin/cs/rollout"

@@ -1,23 +1,17 @@
 """Replacing a text in many configurations in a browser, and taking it back."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors, watch_traces
+from console.conftest import OpenView, accessibility_errors, watch_traces
 from console.test_configs import publish, published
 from console.test_review import log_in
-from support.accounts import ADMINISTRATOR_PASSWORD
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.reviews import User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 

@@ -1,21 +1,15 @@
 """From the protection of a namespace to the approval of a change, in the web console."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors
-from support.accounts import ADMINISTRATOR_PASSWORD
+from console.conftest import OpenView, accessibility_errors
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.reviews import User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 

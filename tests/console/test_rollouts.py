@@ -1,13 +1,11 @@
 """Rollouts in a browser: start one, watch it, pause it, and see why it is taken back."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import publish
 from features.config.wire.test_console_configs import md5
 from support.patience import PATIENCE_S
@@ -15,7 +13,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

@@ -1,15 +1,13 @@
 """Hidden secrets and applies in a browser."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import CONFIG, publish, published
 from console.test_replace import preview
 from console.test_shell import log_in
@@ -17,9 +15,6 @@ from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
     from support.accounts import Accounts
     from support.node_process import NodeProcess
 

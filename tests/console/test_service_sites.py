@@ -1,23 +1,19 @@
 """The page of a service in a cluster with two sites."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from support.cluster_process import ClusterProcess, wait_ready
 from support.discovery_clients import SERVICE, Provider, listed
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

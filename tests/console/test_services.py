@@ -1,23 +1,15 @@
 """The views of services in a browser."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from support.node_process import NodeProcess
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from console.conftest import OpenView
-
 
 RED = re.compile(r"\bbad\b")
 

@@ -1,21 +1,15 @@
 """Login, menus, language, colours and keyboard of the console."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors
-from support.accounts import ADMINISTRATOR_PASSWORD
+from console.conftest import OpenView, accessibility_errors
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 NEW = "New configuration"

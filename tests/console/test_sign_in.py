@@ -1,12 +1,11 @@
 """Sign-in to the web console with an OpenID Connect provider."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, Page, expect
 
 from console.browser import new_context
 from console.conftest import accessibility_errors
@@ -14,10 +13,6 @@ from support.oidc import IS_MISSING, WHY_MISSING, run_node
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from playwright.sync_api import Browser, Page
-
     from support.node_process import NodeProcess
 
 pytestmark = pytest.mark.skipif(IS_MISSING, reason=WHY_MISSING)

@@ -1,7 +1,5 @@
 """Rules for the sources of the console that the compiler does not check."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from graphlib import TopologicalSorter

@@ -1,7 +1,5 @@
 """A gray release of the type ``tagv2`` in a browser."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect

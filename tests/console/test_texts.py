@@ -1,7 +1,5 @@
 """Each text of the console exists in English and Chinese, and is used."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,15 +1,13 @@
 """The timeline of a service: the events of its instances beside the changes of their configurations."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, Route, expect
 
 from console.applications import Applications
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish
 from console.test_failures import fail_as_a_proxy
@@ -20,9 +18,6 @@ from support.reviews import User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page, Route
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

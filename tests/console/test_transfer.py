@@ -1,21 +1,17 @@
 """Configurations are copied between namespaces, exported and imported in a browser."""
 
-from __future__ import annotations
-
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_configs import publish, published
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 

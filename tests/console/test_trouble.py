@@ -1,13 +1,11 @@
 """The trouble of a configuration in the list, on its page and in its timeline."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import OpenView, accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_configs import publish
 from console.test_failures import fail_as_a_proxy
@@ -16,7 +14,6 @@ from support.reviews import User
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from console.conftest import OpenView
     from support.node_process import NodeProcess
 
 CLIENT = "/nacos/v3/client/cs/config"

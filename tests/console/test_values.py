@@ -1,26 +1,20 @@
 """Named values and templates in a browser."""
 
-from __future__ import annotations
-
 import zipfile
 from typing import TYPE_CHECKING
 
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 
-from console.conftest import accessibility_errors, watch_traces
+from console.conftest import OpenView, accessibility_errors, watch_traces
 from console.test_configs import publish
 from console.test_replace import confirm, preview
 from console.test_review import log_in
-from support.accounts import ADMINISTRATOR_PASSWORD
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.reviews import User
 from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Page
-
-    from console.conftest import OpenView
-    from support.accounts import Accounts
     from support.node_process import NodeProcess
 
 VALUE = "/nacos/v3/admin/cs/value"

@@ -1,22 +1,17 @@
 """The Helm chart refuses upgrades that end the majority or shrink by accident. It asks a small API server."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 import nacos_core
 from support.paths import ROOT
 from support.tools import need
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 CHART = ROOT / "deploy" / "helm" / "nacos-core"
 CONTAINER = {"name": "nacos-core", "image": f"nacos-core:{nacos_core.__version__}"}

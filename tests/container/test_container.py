@@ -1,7 +1,5 @@
 """The entry point of the container image: variables of the Nacos image, and the data folders of pods."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket
@@ -9,7 +7,8 @@ import ssl
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -22,9 +21,6 @@ from nacos_core.container.kubernetes import LEFT_FILE, StatefulSet
 from nacos_core.container.variables import translate
 from nacos_core.errors import SettingsError
 from support.tools import need
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 PUBLISHED_TOKEN = "SecretKey012345678901234567890123456789012345678901234567890123456789"
 OPEN = {"NACOS_AUTH_ENABLE": "false"}

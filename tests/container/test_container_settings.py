@@ -1,10 +1,9 @@
 """Settings for Nacos in all their places and spellings: each is understood, or the start is refused."""
 
-from __future__ import annotations
-
 import hashlib
 import os
-from typing import TYPE_CHECKING, Protocol
+from pathlib import Path
+from typing import Protocol
 
 import pytest
 
@@ -13,9 +12,6 @@ from nacos_core.container import __main__ as container
 from nacos_core.container.variables import find_port, translate
 from nacos_core.errors import SettingsError
 from support.command_lines import parse_flags
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 AUTH = "nacos.core.auth.enabled"
 MAIN, CUSTOM, MEMBERS = "conf/application.properties", "init.d/custom.properties", "conf/cluster.conf"

@@ -1,13 +1,12 @@
 """The files in deploy/ fit together and to this version. Rendering the chart needs helm."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil
 import subprocess
 import tomllib
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
@@ -17,9 +16,6 @@ from nacos_core.container.variables import translate
 from nacos_core.settings import OPTIONS, OTHER_VARIABLES
 from support.paths import ROOT
 from support.tools import need
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 DEPLOY = ROOT / "deploy"
 CHART = DEPLOY / "helm" / "nacos-core"

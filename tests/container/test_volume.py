@@ -1,7 +1,5 @@
 """A file for Nacos with a database does not start on storage that ends with the container."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,10 +1,9 @@
 """Real processes on real file systems, seen from outside. See "Tests of durability" in development/contributing.md."""
 
-from __future__ import annotations
-
 import os
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -12,10 +11,6 @@ from durability.disks import Disk
 from support.cluster_process import ClusterProcess
 from support.porcupine import judge
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 __all__ = ["judge"]
 

@@ -1,20 +1,17 @@
 """Disks that can lose their power: ext4 on a loop device. This needs root."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import struct
 import subprocess
 import sys
+from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from support.cluster_process import is_running
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
-
     from support.node_process import NodeProcess
 
 DISK_BYTES = 1024**3

@@ -1,8 +1,8 @@
 """Each kind of damage hits one of the two members that have the last writes. It starts first, with the third one."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -13,9 +13,6 @@ from support.damages import DAMAGES, new_key
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
     from support.node_process import NodeProcess
 
 pytestmark = pytest.mark.slow

@@ -1,7 +1,5 @@
 """Porcupine accepts what clients see during kills, pauses, power losses, damage, transfers and snapshots."""
 
-from __future__ import annotations
-
 import random
 import signal
 import time

@@ -1,23 +1,16 @@
 """A power loss of all members loses no acknowledged write, and ends without a person."""
 
-from __future__ import annotations
-
 import random
 import time
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from durability.disks import cut_power, ignore_syncs
 from durability.traffic import IS_LONG, Publishers
-from support.cluster_process import ask, wait_published, wait_ready
+from support.cluster_process import ClusterProcess, ask, wait_published, wait_ready
 from support.damages import DAMAGES, new_key
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from support.cluster_process import ClusterProcess
 
 pytestmark = pytest.mark.slow
 

@@ -1,7 +1,5 @@
 """Clients that write all the time, and remember what they were told."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import os
@@ -9,6 +7,7 @@ import random
 import threading
 import time
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
@@ -21,8 +20,6 @@ from support.wire import phrases
 from support.wire.client import Closed, GrpcConnection, GrpcFailure
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from support.node_process import NodeProcess
 
 IS_LONG = os.environ.get("NACOS_TEST_DURABILITY") == "long"

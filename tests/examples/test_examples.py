@@ -1,7 +1,5 @@
 """The projects under examples/ pass their own tests with the installed command, and the manual shows their files."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

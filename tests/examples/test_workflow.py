@@ -1,7 +1,5 @@
 """The workflows of the project. They have never run on GitHub, so these checks are all that they get."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

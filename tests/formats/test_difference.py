@@ -1,7 +1,5 @@
 """Differences of contents: only what has changed. Revealed, they can be applied like those of ``diff -u``."""
 
-from __future__ import annotations
-
 import difflib
 from functools import cache, partial
 

@@ -1,15 +1,10 @@
 """What users do with an installed wheel, on each system. These tests need only `requirements.txt`, and no shell."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 @pytest.fixture(autouse=True)

@@ -1,19 +1,14 @@
 """The programs of this environment."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys
 import sysconfig
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
 from support.patience import PATIENCE_S
 from windows.programs import COMMAND, Program
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 def run(name: str, *arguments: str) -> str:

@@ -1,7 +1,5 @@
 """The examples of the README, and those of the manual for a node in a program or a test, as the pages show them."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The parts of a node that depend on the system: signals, files, sockets, threads and the ciphers of TLS."""
 
-from __future__ import annotations
-
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

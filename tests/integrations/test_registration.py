@@ -1,7 +1,5 @@
 """The registration of applications, without web servers. `process/integrations` has real ones."""
 
-from __future__ import annotations
-
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager

@@ -1,15 +1,15 @@
 """Calls by service name: TLS, the names in certificates and in the Host header, and the types of errors."""
 
-from __future__ import annotations
-
 import datetime
 import ipaddress
 import os
 import ssl
 import threading
+from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import httpx
 import httpx2
@@ -26,10 +26,6 @@ from nacos_core.integrations.gunicorn import register
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 IP = "127.0.0.1"
 SECURE = {"secure": "true"}

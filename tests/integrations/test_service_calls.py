@@ -1,7 +1,5 @@
 """Calls by service name with httpx and requests, against a real node and real HTTP servers."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket
@@ -11,6 +9,7 @@ import sys
 import threading
 import time
 from collections import Counter
+from collections.abc import Iterator
 from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -35,8 +34,6 @@ from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from support.node_thread import NodeThread
 
 CERTIFICATE = str(Path(web_applications.__file__).with_name("localhost.pem"))

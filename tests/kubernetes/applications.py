@@ -1,7 +1,5 @@
 """Applications in a pod that use the release through its Service, and note all that a user would notice."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import threading

@@ -1,21 +1,17 @@
 """An operator's terminal for one namespace of a Kubernetes, and the chart's release in it."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shlex
 import subprocess
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from kubernetes.downloads import CHECKOUT
 from kubernetes.images import MANUAL_REGISTRY
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 WAIT_S = 480.0
 CHART = "deploy/helm/nacos-core"

@@ -1,7 +1,5 @@
 """Starts a Kubernetes of one node, and a Docker engine, in the sandbox."""
 
-from __future__ import annotations
-
 import json
 import resource
 import time

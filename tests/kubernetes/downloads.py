@@ -1,7 +1,5 @@
 """Downloads the programs of the test cluster into a folder, from conda-forge and from Debian."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Builds the image of the server from its unchanged Dockerfile, and the image of the applications."""
 
-from __future__ import annotations
-
 import shutil
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """A machine within this one: its own processes, mounts, control groups and network, with no route out."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Compares the output of a command with the lines that a page shows."""
 
-from __future__ import annotations
-
 import re
 
 _DURATION = r"\b\d+(?:\.\d+)? ?(?:ms|µs|s)\b"

@@ -1,7 +1,5 @@
 """Reads the steps of a page."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from dataclasses import dataclass, field

@@ -1,22 +1,15 @@
 """Runs the steps of a page."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from pathlib import Path
 
 from manual.outputs import Outputs
 from manual.pages import PageError, Step, read_steps
-from manual.shell import open_shell
+from manual.shell import Shell, open_shell
 from support.patience import PATIENCE_S, pause_after
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from manual.shell import Shell
 
 _READY = re.compile(r"\bready in")  # not "address already in use"
 

@@ -1,23 +1,18 @@
 """A bash with a network and processes of its own."""
 
-from __future__ import annotations
-
 import os
 import select
 import shlex
 import socket
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from manual.pages import ROOT, PageError
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 UNSHARE = shlex.split("unshare --net --uts --pid --fork --kill-child --mount-proc --map-root-user")
 _COMMAND_S = 3 * PATIENCE_S  # a command may itself wait for several events

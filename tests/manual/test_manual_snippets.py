@@ -1,14 +1,12 @@
 """Cheap checks of the commands and snippets that no test runs, on the pages that most users read."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shlex
 import subprocess
 import tomllib
 from importlib import import_module
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import yaml
@@ -17,9 +15,6 @@ from support.command_lines import list_commands, parse
 from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.tools import need
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 PATTERNS = (
     "start/*",

@@ -1,13 +1,12 @@
 """The first commands of the README work, and the commands that tests/manual does not run are valid."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -15,10 +14,6 @@ from support.command_lines import parse
 from support.node_thread import NodeThread
 from support.paths import ROOT
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 ARGUMENTS = r"""(?:'[^']*'|"[^"]*"|(?! 2>)[^\n#|&<>;])*"""
@@ -65,6 +60,6 @@ def test_program_of_readme_works(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("line", COMMANDS)
 def test_documented_command_is_valid(line: str) -> None:
-    """Only parse the arguments. tests/tools runs the commands."""
+    """Only parse the arguments. tests/cli runs the commands."""
     arguments = shlex.split(line.partition("nacos_core" if "nacos_core" in line else "nacos-core")[2])
     assert parse(arguments)

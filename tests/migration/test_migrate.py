@@ -3,25 +3,21 @@
 `tests/nacos/test_migrate.py` and `test_migrate_recorded.py` have the responses of Nacos itself.
 """
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 from unittest.mock import AsyncMock
 
 import httpx
 import pytest
 
 import nacos_core.testing
+from nacos_core.cli import migrate
 from nacos_core.client.any_server import configs
-from nacos_core.tools import migrate
 from support.migration_sides import Side, named, open_http, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 V3 = "/nacos/v3/admin"
 

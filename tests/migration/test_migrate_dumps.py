@@ -1,9 +1,7 @@
 """Dumps of Nacos databases as the usual tools write them, and the passwords in them."""
 
-from __future__ import annotations
-
 import gzip
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import bcrypt
 import httpx
@@ -17,9 +15,6 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.migration.database import TABLES, Database
 from nacos_core.migration.sql_text import read_rows
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 HASH = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"
 RULE = '{"type":"tag","version":"1.0.0","expr":"v2","priority":2147483646}'

@@ -1,8 +1,9 @@
 """``nacos-core migrate --follow`` between two nodes. The old one is limited to the routes of Nacos."""
 
-from __future__ import annotations
-
 import threading
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractContextManager
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -15,16 +16,11 @@ from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.http.api import AdminApi
 from nacos_core.migration import follow, registry_bridge
-from support.migration_sides import Side, named, open_bridge, run, treat_as_nacos
+from support.migration_sides import Bridge, Side, named, open_bridge, run, treat_as_nacos
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
-    from contextlib import AbstractContextManager
-    from pathlib import Path
-
     import nacos_core.testing
-    from support.migration_sides import Bridge
 
 # ruff: noqa: F811 - the fixtures are imported
 

@@ -3,33 +3,29 @@
 Each test has its own namespace, so that one Nacos serves all of them. `tests/nacos` has the current version.
 """
 
-from __future__ import annotations
-
 import json
 import os
+from collections.abc import Iterator
 from contextlib import AsyncExitStack, closing
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from unittest.mock import AsyncMock
 
 import httpx
 import pytest
 
 from migration.test_migrate import counts
+from nacos_core.cli import migrate
 from nacos_core.client.any_server.server import open_server
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.migration.follow import Event, Follower
 from nacos_core.migration.state import State
-from nacos_core.tools import migrate
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.recorded_nacos import PASSWORD, RecordedNacos
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 RECORDINGS = Path(__file__).with_name("nacos_recordings")
 V1_PATHS = {

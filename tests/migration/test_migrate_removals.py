@@ -1,29 +1,25 @@
 """What a repeated ``nacos-core migrate`` removes, and what it only names. The old node is used as a Nacos."""
 
-from __future__ import annotations
-
 import itertools
 import sqlite3
 from contextlib import closing
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 from msgspec.structs import replace
 
-from migration.test_migrate import _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
+from migration.test_migrate import Node, _own_state, new, node, old, other_server, server  # noqa: F401 - fixtures
 from migration.test_migrate_sources import CONFIGS, ONE, contents, pack, save
+from nacos_core.cli import migrate
 from nacos_core.client.any_server import services
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
-from nacos_core.tools import migrate
 from support.migration_sides import Side, named, run, treat_as_nacos
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     import nacos_core.testing
-    from migration.test_migrate import Node
 
 # ruff: noqa: F811 - the fixtures are imported
 

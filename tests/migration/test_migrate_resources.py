@@ -1,10 +1,10 @@
 """``nacos-core migrate`` with the AI registry: from a node, from the routes of Nacos, and from its tables."""
 
-from __future__ import annotations
-
 import base64
 import json
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -15,10 +15,6 @@ from migration.test_migrate_sources import refused, save
 from nacos_core.migration import resources
 from support.migration_sides import named, treat_as_nacos
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 # ruff: noqa: F811 - the fixtures are imported
 

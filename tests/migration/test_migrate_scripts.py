@@ -1,8 +1,6 @@
 """Dumps that are scripts. `tests/migration/process` checks those for MySQL with a real database."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -10,9 +8,6 @@ from nacos_core.client.any_server.model import Remark, Row
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database import TABLES
 from nacos_core.migration.sql_text import read_rows
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 CREATE = """CREATE TABLE config_info (
   id bigint NOT NULL AUTO_INCREMENT, data_id varchar(255) NOT NULL, group_id varchar(128) DEFAULT 'G',

@@ -1,7 +1,5 @@
 """``nacos-core migrate`` with the files that users have in hand, and what its exit code says."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io
@@ -9,9 +7,11 @@ import lzma
 import sqlite3
 import tarfile
 import zipfile
+from collections.abc import Callable
 from compression import zstd
 from contextlib import closing
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import anyio
 import httpx
@@ -34,10 +34,6 @@ from support.commands import record_urls
 from support.migration_sides import Side, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 # ruff: noqa: F811 - the fixtures are imported
 

@@ -1,8 +1,8 @@
 """``nacos-core migrate`` neither copies nor flattens a template unless it is asked to."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -10,10 +10,6 @@ import nacos_core.testing
 from migration.test_migrate import _own_state, other_server  # noqa: F401 - fixtures
 from support.commands import Commands
 from support.migration_sides import Side, named, open_bridge, open_http, treat_as_nacos
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 # ruff: noqa: F811 - the fixtures are imported
 

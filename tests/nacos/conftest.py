@@ -11,17 +11,15 @@
 A test with the fixture `nacos` is replayed once for each folder of `recordings` that has its recording.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import secrets
 import socket
 import subprocess
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import anyio
 import httpx
@@ -37,9 +35,6 @@ from support.offline import sitecustomize as guard
 from support.patience import PATIENCE_S
 from support.recorded_grpc import add_grpc
 from support.recorded_nacos import PASSWORD, RecordedNacos
-
-if TYPE_CHECKING:
-    from collections.abc import Generator, Iterator
 
 RECORDINGS = Path(__file__).with_name("recordings")
 SERVER = os.environ.get("NACOS_TEST_SERVER", "")

@@ -1,7 +1,5 @@
 """Logins, and the commands for users, roles and permissions."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

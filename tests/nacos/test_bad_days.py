@@ -1,8 +1,7 @@
 """The Python client while Nacos restarts or withdraws a permission."""
 
-from __future__ import annotations
-
 import logging
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
@@ -11,8 +10,6 @@ import pytest
 from support.patience import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.client_clock import ClientClock
     from support.nacos_target import Nacos
 

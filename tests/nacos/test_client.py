@@ -1,10 +1,9 @@
 """The Python client."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -23,8 +22,6 @@ from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from support.nacos_target import Nacos
 
 

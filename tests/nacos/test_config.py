@@ -1,10 +1,9 @@
 """The commands for single configurations, archives and namespaces."""
 
-from __future__ import annotations
-
 import hashlib
 import zipfile
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from unittest.mock import AsyncMock
 
@@ -13,8 +12,6 @@ import pytest
 from nacos_core.client.http.api import AdminApi
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.commands import Printed
     from support.nacos_target import Nacos
 

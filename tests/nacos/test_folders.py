@@ -1,17 +1,14 @@
 """`config plan`, `config apply` and `config export --folder`."""
 
-from __future__ import annotations
-
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools.config import folders as config_apply
+from nacos_core.cli.config import folders as config_apply
 from support.folders import delete_config
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.nacos_target import Nacos
 
 

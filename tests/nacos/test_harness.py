@@ -1,7 +1,5 @@
 """A recording gives back the responses of Nacos as they were."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 from typing import TYPE_CHECKING

@@ -1,8 +1,8 @@
 """``nacos-core migrate`` between Nacos and a node: copies, repeated runs, `--follow` and the way back."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -11,9 +11,6 @@ from support import stopped
 from support.migration_sides import Side, named, open_bridge, open_http, run
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
     from support.nacos_target import Nacos
 

@@ -1,7 +1,5 @@
 """The move and the way back with each version of Nacos, by the commands that the guide to a move prints."""
 
-from __future__ import annotations
-
 import io
 import os
 import re
@@ -9,6 +7,7 @@ import shlex
 import signal
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -28,8 +27,6 @@ from support.migration_sides import Side, open_http
 from support.patience import wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from support.nacos_target import Nacos
 
     Expect = Callable[[Callable[[], bool]], None]

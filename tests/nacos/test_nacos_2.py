@@ -1,14 +1,14 @@
 """The client and the commands with Nacos 2.x and 1.x, which have only the older versions of the HTTP API."""
 
-from __future__ import annotations
-
 import hashlib
 import zipfile
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from nacos_core import ServerRefused
+from nacos_core.cli.config import folders as config_apply
 from nacos_core.client import own_writes
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config
@@ -17,13 +17,10 @@ from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.location import is_before
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
-from nacos_core.tools.config import folders as config_apply
 from support.folders import delete_config
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.nacos_target import Nacos
 
 pytestmark = [pytest.mark.releases("2"), pytest.mark.confirms("unknown-namespace", "not-atomic")]

@@ -1,7 +1,5 @@
 """The commands for services."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

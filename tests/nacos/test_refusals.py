@@ -1,8 +1,7 @@
 """Commands that need nacos-core change nothing at Nacos, and say that it is Nacos."""
 
-from __future__ import annotations
-
 import shlex
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,8 +13,6 @@ from nacos_core.client.servers import parse_servers
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.nacos_target import Nacos
 
 COMMANDS = {

@@ -1,7 +1,5 @@
 """`migrate` and the separate tenant that Nacos up to 2.4 has for clients with `namespace=public`."""
 
-from __future__ import annotations
-
 import pytest
 
 from support import stopped

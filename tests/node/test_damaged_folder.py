@@ -1,8 +1,7 @@
 """A single node with a damaged folder goes on if nothing is lost, and otherwise says how far its data reaches."""
 
-from __future__ import annotations
-
 import shutil
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -17,8 +16,6 @@ from support.damages import DAMAGES
 from support.skipping_nodes import DAY_MS, Machine, kinds, on_machine
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from nacos_core.node import Node
 
 NAMES = [f"key{number}" for number in range(30)]

@@ -1,7 +1,5 @@
 """Registrations by a program that embeds a node."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

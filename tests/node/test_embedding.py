@@ -1,11 +1,10 @@
 """A node inside a trio program: used in-process, over memory streams and over sockets, and removed at the end."""
 
-from __future__ import annotations
-
 import json
 import pydoc
+from collections.abc import Awaitable, Callable
 from math import inf, nan
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -15,11 +14,6 @@ import nacos_core
 from nacos_core._core import LogLocked
 from nacos_core.replication.state_machine import StateMachine
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-    from pathlib import Path
-
 
 MD5_OF_A1 = "270f9e65a80226eccd82c99cdd0dd2fb"  # protocol/answers, "cs get"
 

@@ -1,18 +1,13 @@
 """Every start of a single node finishes: it takes writes, or ends with the cause."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from nacos_core._core import Log
 from nacos_core.errors import StartError
 from support.skipping_nodes import Machine, on_machine
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 async def publish(machine: Machine, data: Path, content: str) -> None:

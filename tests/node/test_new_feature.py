@@ -1,7 +1,5 @@
 """A feature needs nothing but its declaration and its entry in the list."""
 
-from __future__ import annotations
-
 import httpx
 import pytest
 

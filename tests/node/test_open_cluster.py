@@ -1,11 +1,10 @@
 """A cluster in one process: replication, failures and recovery."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 import trio
@@ -15,16 +14,13 @@ from nacos_core.common.strictness import Strictness
 from nacos_core.consensus.raft.messages import Heartbeat
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ConfigRefused, OverQuota
+from nacos_core.features.cluster.replicas.tasks import versions
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.replicas.tasks import versions
 from nacos_core.node.embedded_cluster import EmbeddedCluster
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 async def content_at(node: nacos_core.Node, data_id: str, wanted: bytes | None) -> None:

@@ -1,9 +1,7 @@
 """A panic of the core stops the node only if a store may be half changed. The core tests its threads itself."""
 
-from __future__ import annotations
-
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -13,9 +11,6 @@ from nacos_core._core import Hub
 from nacos_core.errors import StoreDamaged
 from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 QUERY = b"GET /nacos/v1/cs/configs?dataId=a&group=DEFAULT_GROUP HTTP/1.1\r\nHost: h\r\n\r\n"
 

@@ -1,7 +1,5 @@
 """The sources of settings and their precedence: command line, environment, file, default."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 

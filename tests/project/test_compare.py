@@ -1,22 +1,18 @@
 """The calculations, rules and tables of `make compare`."""
 
-from __future__ import annotations
-
 import importlib
 import json
 import stat
 import sys
 from contextlib import nullcontext
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from types import ModuleType
+from typing import Any
 
 import pytest
 
 from support.paths import ROOT
-
-if TYPE_CHECKING:
-    from pathlib import Path
-    from types import ModuleType
 
 BENCHES = ROOT / "benches"
 

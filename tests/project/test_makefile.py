@@ -1,18 +1,13 @@
 """`make` names a missing prerequisite before it installs anything, and hides no failure of a test."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from support.paths import ROOT
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 OLD, NEW, MISSING = "echo tool 1.99.0", "echo tool 99.0.0", "exit 127"
 

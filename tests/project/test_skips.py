@@ -1,19 +1,14 @@
 """Skipped tests are listed at the end of a run, and fail it with CI=true."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from support.paths import TESTS
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 FILES = {
     "test_some.py": """

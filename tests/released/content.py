@@ -4,24 +4,20 @@
 data folder, and saves the folder and the result of `read` in FOLDER.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import json
 import tarfile
 import tempfile
 import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from support.accounts import ADMINISTRATOR_PASSWORD, SCRYPT_WITHIN_S, log_in
 from support.node_process import NodeProcess
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 CONFIG = "/nacos/v3/admin/cs/config"
 HISTORY = "/nacos/v3/admin/cs/history"

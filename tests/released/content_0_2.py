@@ -4,8 +4,6 @@
 folder and a backup, both also encrypted, the key, and the result of `read` in FOLDER.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil
@@ -13,18 +11,16 @@ import subprocess
 import tarfile
 import tempfile
 import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from released import content
 from released.content import AUTH, CONFIG, HISTORY, LOCK_MS, RAFT, Server
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.node_process import NodeProcess
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 ADMIN = "/nacos/v3/admin"
 PROD = {"namespaceId": "prod", "groupName": "shop"}

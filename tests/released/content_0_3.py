@@ -3,8 +3,6 @@
 `python -m released.content_0_3 --command PROGRAM FOLDER` (in `tests`) saves the same files as that module.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from released import content_0_2

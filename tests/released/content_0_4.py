@@ -3,8 +3,6 @@
 `python -m released.content_0_4 --command PROGRAM FOLDER` (in `tests`) saves the same files as that module.
 """
 
-from __future__ import annotations
-
 import subprocess
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -4,8 +4,6 @@
 contexts of a person.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 `python -m released.content_0_6 --command PROGRAM FOLDER` (in `tests`) saves the same files as `content_0_4`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

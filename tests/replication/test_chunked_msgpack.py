@@ -1,7 +1,5 @@
 """Long msgpack is encoded and decoded in pieces."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

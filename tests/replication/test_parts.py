@@ -1,31 +1,24 @@
 """Commands declare what they contain and change, and the safeguards follow that through any wrapping."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
 
 import msgspec
 import pytest
 
 from nacos_core.features.ai.commands import AI_RESOURCE
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest, RunDueRequest
+from nacos_core.features.changes.review.commands.protections import Override, Permit, Protect
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.rollouts.commands import StartRollout
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange
 from nacos_core.features.config.edits import CONFIGURATION, ConfigEdit, find_config_edits
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.namespaces.commands import NAMESPACE
-from nacos_core.features.review.commands.decisions import ApproveRequest, RunDueRequest
-from nacos_core.features.review.commands.protections import Override, Permit, Protect
-from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts.commands import StartRollout
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.commands import Command, ResourceKey, encode, find_needed_version, find_resources
-from nacos_core.replication.state_machine import make_decoder
+from nacos_core.replication.state_machine import StateMachine, make_decoder
 from support.sample_commands import Log, change_prompt, publish, release, request, tell_story, transact
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from nacos_core.replication.state_machine import StateMachine
 
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {

@@ -1,13 +1,16 @@
 """Only a deliberate refusal is a refusal. Any other error is a failure, and no outcome of a part gets lost."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 
 from nacos_core.errors import InvalidParameter, OutcomeUnknown
 from nacos_core.features.ai.state import Resources
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.review.commands.authoring import SaveRequest
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest
+from nacos_core.features.changes.review.commands.protections import Override, Permit
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.rollouts.commands import PauseRollout, StartRollout
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
 from nacos_core.features.config.gray_commands import PromoteGray
@@ -16,11 +19,6 @@ from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks import state as locks
 from nacos_core.features.locks.commands import AcquireLock
 from nacos_core.features.naming import commands as naming
-from nacos_core.features.review.commands.authoring import SaveRequest
-from nacos_core.features.review.commands.decisions import ApproveRequest
-from nacos_core.features.review.commands.protections import Override, Permit
-from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts.commands import PauseRollout, StartRollout
 from nacos_core.replication.commands import Command, Refusal, encode, read_outcome
 from support.sample_commands import CREATION, INSTANCE, SERVICE, Log, change_prompt, publish, release, request, transact
 

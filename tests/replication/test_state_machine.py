@@ -1,9 +1,6 @@
 """Effects of committed commands on the stores. No command can prevent the next ones."""
 
-from __future__ import annotations
-
 import hashlib
-from typing import TYPE_CHECKING
 from uuid import UUID
 
 import msgspec
@@ -25,9 +22,7 @@ from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPe
 from nacos_core.node.features import decode_command, make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.state_machine import StateMachine
 
 KEY = ("public", "DEFAULT_GROUP", "a.yaml")
 MD5_OF_A1 = "270f9e65a80226eccd82c99cdd0dd2fb"  # protocol/answers, "cs get"

@@ -1,7 +1,5 @@
 """Fixtures for the tests with real SDKs: the server, and client programs that stop after their test class."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 

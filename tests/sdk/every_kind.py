@@ -1,7 +1,5 @@
 """All tested SDKs, sorted by the time that they need to recover from a server failure."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import test_go

@@ -1,10 +1,10 @@
 """A node with applications of one framework. Their programs are in `frameworks/`; `harness.Client` controls them."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from harness import Client, ClientKind, unique
 from java_build import TOOLCHAIN, build_framework
@@ -12,10 +12,6 @@ from support.accounts import log_in
 from support.node_process import NodeProcess
 from support.tools import need
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 PASSWORD = "correct-horse"
 

@@ -50,8 +50,6 @@ and Rust send gRPC to the port of that address.
 | unlock | key | whether the lock was held |
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import hashlib
@@ -62,14 +60,12 @@ import subprocess
 import threading
 import time
 import uuid
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
 
 HERE = Path(__file__).parent
 GROUP = "DEFAULT_GROUP"

@@ -1,14 +1,9 @@
 """Build of the Java client programs. Maven and javac are needed only for the build, not to run the programs."""
 
-from __future__ import annotations
-
 import os
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 from harness import HERE, build_if_changed, run
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 FOLDER = HERE / "java"
 POM = FOLDER / "pom.xml"

@@ -1,13 +1,13 @@
 """The newest Java client and maintainer client as Python objects, and servers with authentication for them."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from harness import NOTIFY_TIMEOUT_S, Client, ClientKind, unique
 from java_build import FOLDER, TOOLCHAIN, build
@@ -15,10 +15,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess
 from support.node_process import NodeProcess
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 NEWEST_SOURCES = (FOLDER / "Calls.java", FOLDER / "SdkClient.java")
 CLIENT = ClientKind("java-3.3", TOOLCHAIN, partial(build, "v33", "Calls", *NEWEST_SOURCES))

@@ -1,18 +1,13 @@
 """Tests of the MCP registry, for the SDKs that support it."""
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
 import pytest
 
-from harness import Allowance, Client, ClientError, unique
+from harness import Allowance, Client, ClientError, ClientKind, unique
 from scenarios import wait_until
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from harness import ClientKind
 
 ADD = {"name": "add", "description": "Adds.", "inputSchema": {"type": "object", "properties": {"a": {}}}}
 

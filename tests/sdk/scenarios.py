@@ -1,11 +1,10 @@
 """Scenarios that run with every SDK. A subclass selects the SDK: `class TestGo(Scenarios): kind = GO`."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time
-from typing import TYPE_CHECKING, ClassVar
+from collections.abc import Callable
+from typing import ClassVar
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
@@ -13,9 +12,6 @@ import pytest
 
 from harness import GROUP, NOTIFY_TIMEOUT_S, PAUSE_S, Client, ClientError, ClientKind, Instance, instance, unique
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 NO_MD5 = "0" * 32
 

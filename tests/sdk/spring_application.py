@@ -1,22 +1,18 @@
 """Runs the application in `spring/` as a process. Tests query it over HTTP and end it with a signal."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal
 import subprocess
-from typing import TYPE_CHECKING, Any, Self
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Self
 from urllib.request import urlopen
 
 from harness import START_TIMEOUT_S, ClientError, client_environment
 from java_build import SPRING
 from scenarios import wait_until
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-    from pathlib import Path
 
 FOLDERS = ("user.home", "java.io.tmpdir", "JM.LOG.PATH", "JM.SNAPSHOT.PATH")
 """Properties for the folders that Java and the SDK write to."""

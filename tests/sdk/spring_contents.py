@@ -1,12 +1,8 @@
 """Generates contents for the class ``Shop`` of spring/Binding.java, in the many ways in which people write them."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    import random
+import random
+from typing import Any
 
 TEXTS = [
     *("plain", "two words", "123456", "1.10", "0123", "12:30", "NO", "on", "2026-01-01", "1e3", "0x1F", "1_000", "~"),

@@ -4,8 +4,6 @@ The programs are the Python SDK, its maintainer SDK, `nacos-mcp-router` and `nac
 and talk to a follower. The tests check the effects at the leader.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import io
@@ -14,8 +12,10 @@ import socket
 import subprocess
 import time
 import zipfile
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -30,10 +30,6 @@ from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow]
 NAMESPACE, USER, PASSWORD = "dev", "writer", "password of writer"

@@ -1,9 +1,9 @@
 """A cluster of three nodes, each with a client of another SDK, while each node crashes once."""
 
-from __future__ import annotations
-
 import threading
 import time
+from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, Self
 from urllib.parse import urlencode
 
@@ -12,16 +12,12 @@ import pytest
 import test_go
 import test_java
 import test_node
-from harness import GROUP, Client, instance, ports, unique
+from harness import GROUP, Client, ClientKind, instance, ports, unique
 from scenarios import wait_until
 from support.cluster_process import ClusterProcess, ask, is_running, wait_ready
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from harness import ClientKind
     from support.node_process import NodeProcess
 
 PROVIDERS = {7001: test_go.TestGo.kind, 7002: test_node.TestNode.kind, 7003: test_java.V2}

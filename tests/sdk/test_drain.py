@@ -1,27 +1,20 @@
 """Official clients acknowledge a drain, and a drained provider stays offline while it moves to another member."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 import test_java
 import test_python
-from harness import GROUP, Client, instance, ports
+from harness import GROUP, Client, ClientKind, instance, ports
 from scenarios import wait_until
 from support.cluster_process import ClusterProcess
 from support.commands import Commands
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
 from test_cluster import CONSISTENCY
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from harness import ClientKind
 
 CALLERS = (test_java.V2, test_java.V3, test_python.TestPython3.kind)
 

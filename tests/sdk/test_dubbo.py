@@ -1,24 +1,17 @@
 """A Dubbo consumer calls providers, with the server as registry, metadata centre and configuration centre."""
 
-from __future__ import annotations
-
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from typing import TYPE_CHECKING
 
 import pytest
 
 from framework_site import Site, open_site
-from harness import START_TIMEOUT_S
+from harness import START_TIMEOUT_S, Client
 from scenarios import wait_until
 from support.guide_hook import finish_hook, start_hook
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from harness import Client
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow]
 INTERFACE = "shop.Greeter"

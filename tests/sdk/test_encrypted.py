@@ -1,10 +1,9 @@
 """Clients of all SDKs use TLS, and stay connected while a site switches to it and renews its certificate."""
 
-from __future__ import annotations
-
 import os
 import shutil
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
@@ -14,14 +13,10 @@ import test_node
 import test_python
 import test_rust
 from harness import Client, ClientKind, instance, ports, unique
-from nacos_core.tools.encryption import tls
+from nacos_core.cli.encryption import tls
 from scenarios import wait_until
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(1800)]
 KINDS = (

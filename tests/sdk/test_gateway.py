@@ -3,15 +3,15 @@
 Requests go from the gateway to `stock`, directly and through `orders`. Each application knows only one member.
 """
 
-from __future__ import annotations
-
 import signal
 import socket
 import threading
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -28,10 +28,6 @@ from support.guide_hook import finish_hook, start_hook
 from support.patience import PATIENCE_S
 from support.reviews import User
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(1800)]  # the programs may have to be built
 

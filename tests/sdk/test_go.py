@@ -1,15 +1,10 @@
 """The Go SDK, `nacos-sdk-go/v2`."""
 
-from __future__ import annotations
-
 import shutil
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar
 
-from harness import GROUP, HERE, ClientKind, build_if_changed, run, unique
+from harness import GROUP, HERE, Client, ClientKind, build_if_changed, run, unique
 from scenarios import Scenarios
-
-if TYPE_CHECKING:
-    from harness import Client
 
 FOLDER = HERE / "go"
 PROGRAM = FOLDER / ".build" / "client"

@@ -3,8 +3,6 @@
 These SDKs have no parameter for a tag, so the application sets it as a connection label.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from typing import TYPE_CHECKING, Any, ClassVar

@@ -1,8 +1,7 @@
 """The Java SDK, nacos-client: 1.x uses HTTP and UDP, 2.x and 3.x use gRPC."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -15,8 +14,6 @@ from scenarios import FuzzyWatchesAndLocks, Scenarios, wait_listening, wait_unti
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_process import NodeProcess
 
 

@@ -3,8 +3,6 @@
 The maintainer talks to the first member, and the application to the last one. Each sees the effects of the other.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import io
@@ -13,11 +11,12 @@ import json
 import re
 import time
 import zipfile
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
 
-from harness import ClientError, unique
+from harness import Client, ClientError, ClientKind, unique
 from java_objects import (
     CLIENT,
     MAINTAINER,
@@ -35,11 +34,6 @@ from scenarios import wait_until
 from support import ai_samples
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from harness import Client, ClientKind
 
 PUBLIC = "public"
 KINDS = ("McpServer", "AgentCard", "Prompt", "Skill", "AgentSpec")

@@ -1,13 +1,13 @@
 """Locks and conditional queries of the Java client 3.3, with authentication, on one node and on three."""
 
-from __future__ import annotations
-
 import hashlib
+from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from harness import GROUP, ClientError, unique
+from harness import GROUP, Client, ClientError, ClientKind, unique
 from java_objects import CLIENT, NACOS, JavaObject, Site, open_jvm, open_site
 from scenarios import wait_until
 from support.cluster_process import wait_ready
@@ -15,11 +15,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from harness import Client, ClientKind
-
     Connect = Callable[..., JavaObject]
 
 LONG_MS = 600_000

@@ -4,12 +4,11 @@ The tests call each method, overloads included; test_java_ai.py does that for th
 members in turn, so another member confirms each effect. `LACKS` has the methods that cannot pass, with the reasons.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -30,9 +29,6 @@ from java_objects import (
 from scenarios import md5, wait_until
 from support.patience import PATIENCE_S
 from test_java import V3
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 GROUP, PUBLIC, IP = "g", "public", "127.0.0.1"
 APPLICATION, USER, DESCRIPTION = "app", "somebody", "for a test"

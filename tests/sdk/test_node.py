@@ -1,7 +1,5 @@
 """The Node.js SDK, npm package `nacos`, which uses HTTP: beats, long polls, and pushes over UDP."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from harness import HERE, Allowance, ClientKind, build_if_changed, run

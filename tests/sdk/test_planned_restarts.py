@@ -1,16 +1,16 @@
 """Official clients that know all members provide a service and write, while each member is restarted in turn."""
 
-from __future__ import annotations
-
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 import test_java
 import test_python
-from harness import GROUP, Client, instance, ports
+from harness import GROUP, Client, ClientKind, instance, ports
 from races import Publisher
 from scenarios import wait_until
 from support.cluster_process import ClusterProcess, ask, is_running, wait_ready
@@ -18,10 +18,6 @@ from support.patience import PATIENCE_S
 from test_cluster import CONSISTENCY
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from harness import ClientKind
     from support.node_process import NodeProcess
 
 PROVIDERS = {7001: test_java.V1, 7002: test_java.V2, 7003: test_java.V3, 7004: test_python.TestPython3.kind}

@@ -1,7 +1,5 @@
 """The Python SDK, `nacos-sdk-python`: the current and the previous major version, each in its own environment."""
 
-from __future__ import annotations
-
 import runpy
 import sys
 import sysconfig

@@ -1,8 +1,7 @@
 """The server crashes and restarts: the clients of every SDK recover, and no data is lost."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -13,8 +12,6 @@ from harness import Client, ClientKind, Listener, Subscription, instance, ports,
 from scenarios import wait_listening, wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from support.node_process import NodeProcess
 
 

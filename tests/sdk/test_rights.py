@@ -1,10 +1,9 @@
 """Clients that log in as a user have the permissions of that user."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Iterator
 from contextlib import closing
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -18,10 +17,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.slow import slow_after
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.timeout(600)]
 NAMESPACE = "dev"

@@ -4,30 +4,26 @@ No bad value that a signal can show becomes formal, and no good one is taken bac
 and a scenario that acts during a step pauses the rollout first. So no result depends on the speed of the machine.
 """
 
-from __future__ import annotations
-
 import itertools
 import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
 from harness import ClientKind
 from java_build import TOOLCHAIN, build_spring_with
-from nacos_core.features.rollouts.survey import position_of
+from nacos_core.features.changes.rollouts.survey import position_of
 from spring_application import SpringApplication
 from support.cluster_process import ClusterProcess, ask, wait_until
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.rollout_reasons import check_translated
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 APPLICATIONS = Path(__file__).parents[1] / "support" / "pool_applications.py"
 SPRING = ClientKind(

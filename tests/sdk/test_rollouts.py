@@ -1,9 +1,9 @@
 """Rollouts to the official clients, in a cluster of three processes."""
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -11,15 +11,9 @@ import test_go
 import test_java
 import test_node
 import test_python
-from harness import GROUP, Client, Listener, instance
+from harness import GROUP, Client, ClientKind, Listener, instance
 from support.cluster_process import ClusterProcess, ask, wait_published, wait_ready, wait_until
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from harness import ClientKind
 
 KEY = {"dataId": "app.properties", "groupName": GROUP}
 REPORTED = {"java-2": "10.0.0.2", "java-3": "10.0.0.3"}

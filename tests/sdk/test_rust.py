@@ -1,7 +1,5 @@
 """The Rust SDK, nacos-sdk."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

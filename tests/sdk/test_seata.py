@@ -1,19 +1,14 @@
 """Seata reads its settings from the server, and its applications find their coordinators there."""
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from framework_site import Site, open_site
 from scenarios import wait_until
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow]
 GROUP = "SEATA_GROUP"

@@ -1,18 +1,13 @@
 """Sentinel reads its flow rules from the server and follows their changes."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from framework_site import open_site
 from scenarios import wait_until
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow]
 RULES = ("flow-rules", "SENTINEL_GROUP")

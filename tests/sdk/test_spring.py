@@ -2,13 +2,13 @@
 their configuration.
 """
 
-from __future__ import annotations
-
 import json
 import re
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
@@ -20,10 +20,6 @@ from scenarios import wait_until
 from spring_application import ENDED_BY_SIGTERM, SpringApplication
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 PASSWORD = "correct horse"
 PROVIDER, CONSUMER = "provider", "consumer"

@@ -1,12 +1,11 @@
 """Spring Boot and Python applications read exactly the text of a named value, and follow its changes."""
 
-from __future__ import annotations
-
 import random
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import yaml
@@ -19,10 +18,6 @@ from spring_application import SpringApplication
 from support.commands import Commands
 from support.templates import PLACES, WORD, WORDS, fill
 from test_python import kind_of
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(600)]  # the first test builds the programs
 

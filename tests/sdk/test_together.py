@@ -1,21 +1,13 @@
 """Clients of all SDKs use one server at the same time: they find each other and receive the same changes."""
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
 
 import pytest
 
 from every_kind import KINDS
-from harness import PAUSE_S, Client, instance, unique
+from harness import PAUSE_S, Client, ClientKind, instance, unique
 from scenarios import wait_listening
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from harness import ClientKind
-
 
 pytestmark = pytest.mark.slow
 

@@ -1,10 +1,9 @@
 """Computations whose cost a user chooses take turns, end with their client, and do not delay a stop."""
 
-from __future__ import annotations
-
 import threading
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 import pytest
 import trio
@@ -15,9 +14,6 @@ from nacos_core.server.background import BACKGROUND_THREADS_COUNT, SMALL_INPUT_B
 from nacos_core.server.call import CLOSED_GRACE_SECONDS, Call
 from nacos_core.server.response_styles import RequestError
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 LARGE = SMALL_INPUT_BYTES_MAX + 1
 

@@ -1,7 +1,5 @@
 """Beyond a budget, the client that holds the most is refused or closed, and the others are served."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

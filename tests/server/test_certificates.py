@@ -1,7 +1,5 @@
 """Certificate files are accepted as people save them; others are refused with the reason."""
 
-from __future__ import annotations
-
 import ssl
 import textwrap
 from pathlib import Path
@@ -11,6 +9,8 @@ import trio
 import trio.testing
 
 from nacos_core import _core
+from nacos_core.cli.encryption import tls
+from nacos_core.cli.encryption.authority import create_authority, issue_certificate
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
 from nacos_core.errors import SettingsError, StartError
@@ -18,8 +18,6 @@ from nacos_core.node import run_node
 from nacos_core.server.connections import certificates
 from nacos_core.server.connections.certificates import TLS_CHECK_SECONDS, Certificates
 from nacos_core.settings import Settings, check
-from nacos_core.tools.encryption import tls
-from nacos_core.tools.encryption.authority import create_authority, issue_certificate
 from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 

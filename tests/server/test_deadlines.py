@@ -1,7 +1,5 @@
 """Items that end before their deadline do not stay in memory behind one that still waits."""
 
-from __future__ import annotations
-
 from math import inf
 
 from nacos_core.features.naming.health import HealthSchedule

@@ -1,7 +1,5 @@
 """Pushes of the real core to clients that are quick, slow or silent. The time is simulated."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 import pytest

@@ -1,7 +1,5 @@
 """A silent connection gets one probe, and is closed if it does not respond in time."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Pattern watches in the core. They belong to a connection and end with it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Messages to clients that watch a pattern: lists in batches, then changes, repeated until acknowledged."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

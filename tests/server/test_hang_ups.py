@@ -1,11 +1,9 @@
 """Clients that disconnect during a request, over real sockets."""
 
-from __future__ import annotations
-
 import socket
 import struct
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING
 
 import pytest
 import trio
@@ -17,10 +15,6 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
-
 
 FORM = b"Host: a\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n%b\r\n%b"
 

@@ -1,11 +1,10 @@
 """Long responses are sent in parts as fast as the client reads them, short ones whole."""
 
-from __future__ import annotations
-
 import json
 import logging
+from collections.abc import AsyncGenerator
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -13,9 +12,6 @@ import trio
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.responses import JSON, to_json
 from nacos_core.server.streaming import ANSWER_AHEAD_BYTES, ANSWER_STALL_SECONDS, join_lists, send_in_parts
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator
 
 PART = b"x" * (100 * 1024)
 

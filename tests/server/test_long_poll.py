@@ -1,16 +1,10 @@
 """Long polls of 1.x clients wait until one of their keys changes, or their timeout has passed."""
 
-from __future__ import annotations
-
 from math import inf
-from typing import TYPE_CHECKING
 
-from nacos_core.server.push.long_poll import LongPolls
+import pytest
 
-if TYPE_CHECKING:
-    import pytest
-
-    from nacos_core.server.push.long_poll import WaitingRequest
+from nacos_core.server.push.long_poll import LongPolls, WaitingRequest
 
 A = ("a.yaml", "G", None, "md5 of a")
 B = ("b.yaml", "G", "", "")

@@ -1,10 +1,9 @@
 """The API document is valid and complete, and describes what the server reads and returns."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Mapping
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlencode
 
 import msgspec
@@ -19,9 +18,6 @@ from nacos_core.server.response_styles import InvalidFlag, MissingParameter
 from support import api
 from support.api import DOCUMENT, operation
 from support.fuzz_words import DICTIONARY
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 ITEMS = [(path, method, each) for path, item in DOCUMENT["paths"].items() for method, each in item.items()]
 RESULT = {"$ref": "#/components/schemas/Result"}

@@ -1,7 +1,5 @@
 """A node remembers polls with an outdated md5 for a minute, within limits."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core.server.push.long_poll import LongPolls

@@ -1,9 +1,8 @@
 """A member that wakes from a long pause applies no write that has waited through it. The time is simulated."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
+from pathlib import Path
 
 import pytest
 import trio
@@ -12,7 +11,7 @@ import nacos_core
 from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.server.standing.pauses import OLD_REQUESTS_SECONDS, PAUSE_SECONDS_MIN, TICK_SECONDS, WAKING_SECONDS
+from nacos_core.server.readiness.pauses import OLD_REQUESTS_SECONDS, PAUSE_SECONDS_MIN, TICK_SECONDS, WAKING_SECONDS
 from nacos_core.server.writes import Step, Write, Writes, passes_no_batch
 from simulation.nodes.applications import open_application
 from simulation.nodes.machine import CLIENT_PORT
@@ -21,10 +20,6 @@ from support.distro_nodes import NAMES, Nodes, play
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.rollout_fleet import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-    from pathlib import Path
 
 V1 = "/nacos/v1/cs/configs"
 LONG_SECONDS = PAUSE_SECONDS_MIN + TICK_SECONDS + 5

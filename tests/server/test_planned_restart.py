@@ -1,25 +1,20 @@
 """Planned restarts in simulated time: when a member is ready, what its clients see, and which troubles are expected."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
 
 import pytest
 import trio
 import trio.testing
 
 from nacos_core.node.stopping import TOGETHER_SECONDS
-from nacos_core.server.standing import driver, moves
-from nacos_core.server.standing.restarts import Restarts, drop_expected, has_successor, why_unsettled
-from nacos_core.server.standing.troubles import Facts, Peer, StandingReport, find_troubles
+from nacos_core.server.readiness import driver, moves
+from nacos_core.server.readiness.restarts import Restarts, drop_expected, has_successor, why_unsettled
+from nacos_core.server.readiness.troubles import Facts, Peer, StandingReport, find_troubles
 from simulation.nodes.applications import open_application
 from simulation.nodes.http import send_request
 from support.distro_nodes import NAMES, Nodes, play
 from support.wire.client import GrpcConnection, GrpcFailure
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 def up(name: str, *unreached: str, **report: bool) -> Peer:

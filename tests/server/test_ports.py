@@ -1,7 +1,5 @@
 """The ports of test nodes belong to one test, even while its nodes are down."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,8 +1,6 @@
 """The pump of a node with one thread runs Python only for requests that need it."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 import httpx
 import pytest
@@ -10,9 +8,6 @@ import pytest
 import nacos_core
 from nacos_core.server.connections.pump import run_pump
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 INSTANCE = {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}
 

@@ -1,7 +1,5 @@
 """The first change is pushed at once, and later ones within the merge time are pushed together."""
 
-from __future__ import annotations
-
 from math import inf
 
 import pytest

@@ -1,7 +1,5 @@
 """Pushes wait for an acknowledgement, are retried, and are given up in the end."""
 
-from __future__ import annotations
-
 from math import inf
 
 from nacos_core.server.push.tracker import PushTracker

@@ -1,10 +1,9 @@
 """Times of pushes, and who is notified. The time is simulated. test_deliveries.py has the acknowledgements."""
 
-from __future__ import annotations
-
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -12,9 +11,6 @@ import trio.testing
 
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 CONFIG = ("public", "G", "a.yaml")

@@ -1,7 +1,5 @@
 """The numbers for the charts of the console."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

@@ -1,8 +1,7 @@
 """Members in simulated time: readiness, troubles, and clients that leave or stay."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -15,8 +14,6 @@ from simulation.nodes.applications import open_application
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from nacos_core.node import Node
 
 LEAVE_SECONDS = 8

@@ -1,7 +1,5 @@
 """Clients of a member that is cut off, over real sockets and with authentication."""
 
-from __future__ import annotations
-
 import nacos_core
 from support import stopped
 from support.cluster_process import wait_until

@@ -1,7 +1,5 @@
 """The main thread beside threads that answer clients at any moment. `schedule_tests.rs` tries many orders."""
 
-from __future__ import annotations
-
 import select
 import socket
 

@@ -22,17 +22,17 @@ from nacos_core.features.accounts.tasks import protection
 from nacos_core.features.ai.api import endpoints as mcp
 from nacos_core.features.audit import api as audit
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
-from nacos_core.features.backup import unmerged
+from nacos_core.features.changes.rollouts.survey import Report
+from nacos_core.features.changes.rollouts.tasks import driver as rollouts
+from nacos_core.features.changes.rollouts.tasks import forecast
+from nacos_core.features.cluster.members import secret_status
+from nacos_core.features.cluster.unmerged import tasks as unmerged
 from nacos_core.features.config import receivers
 from nacos_core.features.config.reports import ClientReport
 from nacos_core.features.encryption import api as encryption
-from nacos_core.features.members import secret_status
 from nacos_core.features.naming import history
 from nacos_core.features.naming import topics as naming
 from nacos_core.features.naming.tasks import drain_member as drain
-from nacos_core.features.rollouts.survey import Report
-from nacos_core.features.rollouts.tasks import driver as rollouts
-from nacos_core.features.rollouts.tasks import forecast
 from nacos_core.results.cluster import EncryptionStatus, MemberSecret
 from nacos_core.results.config import ListeningClient
 from nacos_core.results.naming import UncheckedInstance

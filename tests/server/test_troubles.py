@@ -1,13 +1,11 @@
 """The rules that turn facts into troubles, judge the prospects of clients, and pace the requests to move."""
 
-from __future__ import annotations
-
 import re
 
 import pytest
 
-from nacos_core.server.standing.moves import Client, Moves
-from nacos_core.server.standing.troubles import Facts, Peer, Prospects, StandingReport, find_troubles, judge_prospects
+from nacos_core.server.readiness.moves import Client, Moves
+from nacos_core.server.readiness.troubles import Facts, Peer, Prospects, StandingReport, find_troubles, judge_prospects
 from nacos_core.system.troubles import Trouble
 from support.paths import ROOT
 

@@ -1,7 +1,5 @@
 """Pushes to 1.x clients over a real UDP socket (protocol/semantics.md section 3, "UDP push")."""
 
-from __future__ import annotations
-
 import random
 import zlib
 

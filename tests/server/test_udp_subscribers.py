@@ -1,14 +1,10 @@
 """UDP subscriptions of 1.x clients: expiry after three minutes, and one retry after ten seconds."""
 
-from __future__ import annotations
-
 from math import inf
-from typing import TYPE_CHECKING
+
+import pytest
 
 from nacos_core.server.push.udp_subscribers import Subscriber, UdpSubscribers
-
-if TYPE_CHECKING:
-    import pytest
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 HERE = ("10.0.0.1", 5000)

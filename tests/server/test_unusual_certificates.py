@@ -1,7 +1,5 @@
 """Certificates that OpenSSL writes and the TLS library refuses: the message names cause and remedy."""
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 import subprocess

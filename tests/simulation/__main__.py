@@ -1,9 +1,8 @@
 """``python -m simulation``: run one or many seeds and print which of them failed."""
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -15,9 +14,6 @@ from simulation.promises import EPISODES, PromisesSimulation
 from simulation.sites import SitesSimulation
 from simulation.timeline import Trace
 from simulation.world import Report, Simulation
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 PROGRESS_SEEDS = 10
 

@@ -1,7 +1,5 @@
 """Mutants of reviews, applies, rollouts and webhooks: versions of the code that break one promise of the manual."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -10,16 +8,16 @@ import pytest
 import trio
 from msgspec.structs import replace
 
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.review.commands import decisions
+from nacos_core.features.changes.review.commands.decisions import RejectRequest
+from nacos_core.features.changes.review.commands.shared import check_revision
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.rollouts import commands as rollouts
+from nacos_core.features.changes.rollouts.findings import Findings
+from nacos_core.features.changes.rollouts.judge import Judge
+from nacos_core.features.changes.rollouts.state import find_interference
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.review.commands import decisions
-from nacos_core.features.review.commands.decisions import RejectRequest
-from nacos_core.features.review.commands.shared import check_revision
-from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts import commands as rollouts
-from nacos_core.features.rollouts.findings import Findings
-from nacos_core.features.rollouts.judge import Judge
-from nacos_core.features.rollouts.state import find_interference
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.replication.commands import Refusal
@@ -65,7 +63,7 @@ def approve_any_revision(patch: pytest.MonkeyPatch) -> None:
 
 
 def let_authors_approve(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr("nacos_core.features.review.api.requests._find_why_not_reviewer", lambda call, request: "")
+    patch.setattr("nacos_core.features.changes.review.api.requests._find_why_not_reviewer", lambda call, request: "")
 
 
 def ignore_changed_bases(patch: pytest.MonkeyPatch) -> None:

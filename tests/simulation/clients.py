@@ -103,14 +103,14 @@ class Clients:
             return
         WriteCall(self, process, operation, client, finished).begin()
 
-    def write(self, process: Process, key: str, finished: Callable[[], None]) -> "WriteCall":
+    def write(self, process: Process, key: str, finished: Callable[[], None]) -> WriteCall:
         """Write once, on behalf of no particular client."""
         number = self.next_number()
         writing = WriteCall(self, process, Operation("write", number, key, number), -1, finished)
         writing.begin()
         return writing
 
-    def read(self, process: Process, key: str, finished: Callable[[], None]) -> "ReadCall":
+    def read(self, process: Process, key: str, finished: Callable[[], None]) -> ReadCall:
         """Read linearizably once, on behalf of no particular client."""
         reading = ReadCall(self, process, key, -1, finished, is_local=False)
         reading.begin()
@@ -201,7 +201,7 @@ class WriteCall(_ClientCall):
         timeline = self._timeline
         self._begin(lambda process: process.replica.propose(command, self._complete, timeline.now))
 
-    def _complete(self, outcome: "Outcome | NacosCoreError") -> None:
+    def _complete(self, outcome: Outcome | NacosCoreError) -> None:
         if self.is_answered or not self._process.is_alive:
             return
         if isinstance(outcome, OutcomeUnknown):

@@ -53,7 +53,7 @@ class Disk:
         """Return the size of all files."""
         return sum(length for _, length in self._files.files())
 
-    def copy(self, log: Log) -> "Disk":
+    def copy(self, log: Log) -> Disk:
         """Return another disk with the content of ``log``, which is open on this disk."""
         disk = Disk(self._rng, self._profile)
         copied = disk.open_log()

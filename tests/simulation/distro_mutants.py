@@ -3,12 +3,12 @@
 A mutant patches a part of ``distro/``, or the interface between it and the registry, while a test runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
 from typing import TYPE_CHECKING, Any
+
+import pytest
 
 from nacos_core.consensus.distro.catch_up import CatchUp
 from nacos_core.consensus.distro.departures import DepartedOwners
@@ -26,8 +26,6 @@ from simulation.distro.world import DistroProfile
 from simulation.links import LinkProfile
 
 if TYPE_CHECKING:
-    import pytest
-
     from nacos_core._core import Hub
 
 Patch = Callable[["pytest.MonkeyPatch"], None]

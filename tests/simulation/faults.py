@@ -238,7 +238,7 @@ class Faults(Schedule[Host]):
             self._timeline.after(self._seconds(0.3), self._stop_for_copy, host, host.copy_folder(), configuration)
         return False
 
-    def _stop_for_copy(self, host: Host, restore: Callable[[], None], configuration: "Configuration") -> None:
+    def _stop_for_copy(self, host: Host, restore: Callable[[], None], configuration: Configuration) -> None:
         if self._is_over or host.process is None:
             return
         cluster, incarnation = self._cluster, host.incarnation

@@ -48,7 +48,7 @@ class Healing(Conditions[Cluster]):
     def _reader(self, process: Process) -> Callable[[], ReadCall]:
         return lambda: self._clients.read(process, "healed", lambda: None)
 
-    def _try_until_done(self, operation: str, begin: "Callable[[], WriteCall | ReadCall]") -> None:
+    def _try_until_done(self, operation: str, begin: Callable[[], WriteCall | ReadCall]) -> None:
         timeline = self._cluster.timeline
         end = timeline.now + SERVE_SECONDS
         call = begin()

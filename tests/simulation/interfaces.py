@@ -39,7 +39,7 @@ class Process(Protocol):
         """Return the node id, which is stored on the disk."""
 
     @property
-    def host(self) -> "Host":
+    def host(self) -> Host:
         """Return the host of the process."""
 
     @property

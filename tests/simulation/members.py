@@ -26,7 +26,7 @@ class Members[P: interfaces.Process]:
     """Hosts by node id, in a defined order."""
     lost_ids: set[str]
     """Nodes with lost disks."""
-    invariants: "Invariants"
+    invariants: Invariants
 
     def processes(self) -> Sequence[P]:
         """Return the running processes, in the order of their hosts."""
@@ -92,7 +92,7 @@ class Members[P: interfaces.Process]:
         )
 
 
-def _describe(node_id: str, replica: "Replica", last_index: int) -> str:
+def _describe(node_id: str, replica: Replica, last_index: int) -> str:
     return (
         f"{node_id} {replica.machine.state.role.value} of {replica.leader_id or 'no leader'} in term "
         f"{replica.machine.current_term}, committed {replica.commit_index} of {last_index}, "

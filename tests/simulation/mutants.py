@@ -3,15 +3,14 @@
 A mutant patches a method of ``raft/``, or the setup of a node, while a test runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
+import pytest
 
 from nacos_core.consensus.raft import pending_writes
 from nacos_core.consensus.raft.configuration import Configuration
@@ -35,13 +34,8 @@ from simulation.disks import Disk, DiskProfile
 from simulation.faults import FaultProfile
 from simulation.links import LinkProfile
 from simulation.mutation import rewrite
-from simulation.node import NodeProfile
+from simulation.node import Host, NodeProfile
 from simulation.world import Profile
-
-if TYPE_CHECKING:
-    import pytest
-
-    from simulation.node import Host
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 

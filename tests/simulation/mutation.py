@@ -1,19 +1,16 @@
 """Run mutants until an invariant detects them. It is used for every kind of simulation."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import os
 import textwrap
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
+import pytest
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
-    import pytest
-
     from simulation.result import RunResult
 
 

@@ -48,19 +48,19 @@ class NodeProfile:
 class Checker(Protocol):
     """Checker of invariants. It raises ``Violation``."""
 
-    def on_started(self, process: "Process") -> None:
+    def on_started(self, process: Process) -> None:
         """Handle the start of a process that has read its log."""
 
-    def on_sending(self, process: "Process", to: str, message: ReplicaMessage) -> None:
+    def on_sending(self, process: Process, to: str, message: ReplicaMessage) -> None:
         """Handle a message that is sent now."""
 
-    def on_applied(self, process: "Process", position: int, digest: int, number: int) -> None:
+    def on_applied(self, process: Process, position: int, digest: int, number: int) -> None:
         """Handle an applied operation, or a restored snapshot (``number`` is 0)."""
 
-    def on_stepped(self, process: "Process") -> None:
+    def on_stepped(self, process: Process) -> None:
         """Handle the end of a step of the process."""
 
-    def on_stopped(self, process: "Process") -> None:
+    def on_stopped(self, process: Process) -> None:
         """Handle the end of the process. Its log is still readable."""
 
 
@@ -85,7 +85,7 @@ class Host:
         self.rng = timeline.rng(f"node {node_id}")
         self.disk = Disk(timeline.rng(f"disk {node_id}"), profile.disk)
 
-    def start(self, configuration: Configuration | None = None) -> "Process":
+    def start(self, configuration: Configuration | None = None) -> Process:
         """Start a process. ``configuration`` is the first configuration for an empty log.
 
         Raises:
@@ -177,7 +177,7 @@ class Process:
             self.replica.peer_lost(node_id, self._timeline.now)
             self.process_events()
 
-    def run(self, call: Callable[["Process"], None]) -> None:
+    def run(self, call: Callable[[Process], None]) -> None:
         """Run ``call`` with this process, then process its events."""
         if self._may_run(self.run, call):
             call(self)

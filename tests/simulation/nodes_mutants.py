@@ -1,14 +1,13 @@
 """Mutants of complete nodes: versions of the code without one of the rules of sessions, locks, quotas or releases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
+import pytest
 import trio
 
 from nacos_core import limits
@@ -34,9 +33,6 @@ from simulation.node import NodeProfile
 from simulation.nodes import NodesSimulation
 from simulation.nodes.machine import current_process
 from simulation.world import Profile
-
-if TYPE_CHECKING:
-    import pytest
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 

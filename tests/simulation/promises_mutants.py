@@ -1,10 +1,9 @@
 """Mutants that break a promise to clients: versions of the code without one rule. An episode must detect each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+
+import pytest
 
 from nacos_core.client.session import Session
 from nacos_core.consensus.distro import machine as distro
@@ -20,17 +19,14 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.server import RaftServer
+from nacos_core.features.cluster.replicas.tasks import comparisons
 from nacos_core.features.locks.acquisitions import Acquisitions
-from nacos_core.features.replicas.tasks import comparisons
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.server.standing import driver as standing
-from nacos_core.server.standing import troubles
+from nacos_core.server.readiness import driver as standing
+from nacos_core.server.readiness import troubles
 from simulation import mutants
 from simulation.mutation import rewrite
 from simulation.promises import PromisesSimulation
-
-if TYPE_CHECKING:
-    import pytest
 
 Patch = Callable[["pytest.MonkeyPatch"], None]
 

@@ -1,20 +1,15 @@
 """Mutants that let clients notice a planned restart. An episode must detect each."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+import pytest
 
 from nacos_core.consensus.membership.address_driver import AddressKeeper
 from nacos_core.consensus.peers.address_book import AddressBook
 from nacos_core.consensus.peers.dialler import Dialler
 from nacos_core.node import stopping
-from nacos_core.server.standing import driver as standing
+from nacos_core.server.readiness import driver as standing
 from simulation.mutation import rewrite
 from simulation.promises.restarts import RULE
 from simulation.promises_mutants import Mutant
-
-if TYPE_CHECKING:
-    import pytest
 
 
 def dial_only_names(patch: pytest.MonkeyPatch) -> None:

@@ -1,7 +1,5 @@
 """The simulation detects all mutants of reviews, applies, rollouts and webhooks, and passes the unchanged code."""
 
-from __future__ import annotations
-
 import pytest
 
 from simulation.changes_mutants import MUTANTS, Mutant

@@ -1,13 +1,11 @@
 """Wrong clocks do no lasting harm, and the simulation notices the loss of each rule that prevents it."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import pytest
 
-from nacos_core.features.clocks import rules
-from nacos_core.features.clocks.tasks import Timekeeper
+from nacos_core.features.cluster.clocks import rules
+from nacos_core.features.cluster.clocks.tasks import Timekeeper
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.log_time import LogClock
 from nacos_core.replication.state_machine import StateMachine

@@ -1,7 +1,5 @@
 """Starts at which no member can supply the instances. Complete nodes in simulated time."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,9 +1,8 @@
 """Discovery in two sites of complete nodes in simulated time: cut and slow links, restarts, and nearest first."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING, Any
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 import pytest
 import trio
@@ -13,9 +12,6 @@ from nacos_core.consensus.distro.timing import DISTRO_SITE_SECONDS
 from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS
 from simulation.nodes.http import Method, send_request
 from support.distro_nodes import NAMES, Nodes, play
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
 
 A, B = NAMES, ("s1", "s2", "s3")
 LOST_SECONDS = DISTRO_SITE_SECONDS + 1.5

@@ -1,7 +1,5 @@
 """The simulation of Distro: no violations, reproducible runs, and all mutants detected."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

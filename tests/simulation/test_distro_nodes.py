@@ -1,8 +1,6 @@
 """Distro with complete nodes in simulated time: grace periods, partitions, and the pushes to consumers."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import AsyncIterator
 
 import pytest
 import trio
@@ -12,9 +10,6 @@ from nacos_core import limits
 from nacos_core.consensus.membership.driver import ClusterDriver
 from simulation.nodes.applications import open_application
 from support.distro_nodes import NAMES, Nodes, play
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
 
 GRACE = limits.DISTRO_CONNECTION_GRACE_SECONDS
 DOWN = limits.DISTRO_DOWN_SECONDS

@@ -1,7 +1,5 @@
 """Faults of followers and their links cause no election. Complete nodes run in simulated time, which never stalls."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

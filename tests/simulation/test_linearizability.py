@@ -3,8 +3,6 @@
 `test_seeds.py` checks the histories of ordinary seeds.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

@@ -1,9 +1,8 @@
 """What happens when operators edit the member list, lose volumes or copy folders. Complete nodes in simulated time."""
 
-from __future__ import annotations
-
 import random
 import re
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import wraps
 from typing import TYPE_CHECKING, Any
@@ -23,8 +22,6 @@ from simulation.nodes.network import Wiring
 from simulation.nodes.scheduling import TrioTimeline, run
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.node import Node
 

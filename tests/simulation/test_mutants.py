@@ -1,7 +1,5 @@
 """The simulation detects all mutants of Raft and passes the unchanged code."""
 
-from __future__ import annotations
-
 import pytest
 
 from simulation.mutants import MUTANTS, Mutant

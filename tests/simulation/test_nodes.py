@@ -1,7 +1,5 @@
 """Some seeds of `python -m simulation --level full --seeds`: no violations, and reproducible runs."""
 
-from __future__ import annotations
-
 import os
 import random
 import subprocess
@@ -22,13 +20,12 @@ from simulation.nodes import NodesSimulation, healing, scheduling, world
 from simulation.nodes.grays import GrayClients
 from simulation.nodes.ledger import Ledger
 from simulation.timeline import Trace
-from simulation.world import Profile
+from simulation.world import Profile, Report
 from support.patience import PATIENCE_S
 from support.slow import slow_after
 
 if TYPE_CHECKING:
     from simulation.nodes.cluster import NodesCluster
-    from simulation.world import Report
     from support.porcupine import Judge
 
 SEEDS = range(1, 5)

@@ -1,7 +1,5 @@
 """The simulation detects all mutants of complete nodes and passes the unchanged code."""
 
-from __future__ import annotations
-
 import pytest
 
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of

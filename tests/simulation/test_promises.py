@@ -1,8 +1,6 @@
 """The episodes of `python -m simulation --level promises`: no violations, and reproducible runs."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 import trio
@@ -10,12 +8,7 @@ import trio
 from simulation import __main__ as command
 from simulation.promises import EPISODES, PromisesSimulation
 from simulation.timeline import Trace
-from support.distro_nodes import play
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.distro_nodes import Nodes
+from support.distro_nodes import Nodes, play
 
 FAST_EPISODES = (
     "damaged-folder",

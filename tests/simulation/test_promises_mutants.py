@@ -1,7 +1,5 @@
 """The episodes detect all mutants that break a promise. ``test_promises`` runs them with the unchanged code."""
 
-from __future__ import annotations
-
 import pytest
 
 from simulation.mutation import assert_found

@@ -1,7 +1,5 @@
 """Planned restarts with cached names and changing addresses: clients notice none, unless a rule is taken out."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

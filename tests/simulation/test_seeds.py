@@ -1,7 +1,5 @@
 """Some seeds of `python -m simulation --seeds`: no violations, and reproducible runs."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,8 +1,7 @@
 """`python -m simulation --level sites`: no violations, and each promise has a mutant that the seeds find."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 import pytest
 
@@ -15,14 +14,11 @@ from nacos_core.consensus.raft.machine import Machine
 from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.sites.guard import EraGuard
-from nacos_core.features.backup import unmerged_api
-from nacos_core.features.sites import rules
+from nacos_core.features.cluster.sites import rules
+from nacos_core.features.cluster.unmerged import api as unmerged_api
 from simulation.mutation import assert_found, rewrite
 from simulation.sites import SitesSimulation
 from support.sweeps import extent
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 def assert_promises_hold(seed: int, nodes_count: int, seconds: float) -> dict[str, int]:

@@ -1,16 +1,12 @@
 """If a leader raises its term after the election, a term can have two leaders, and an acknowledged write is lost."""
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+import pytest
 
 from simulation.mutants import raise_the_term_after_winning
 from support.raft_cluster import Cluster
-
-if TYPE_CHECKING:
-    import pytest
 
 TRACE = Path(__file__).with_name("two_leaders.txt")
 

@@ -30,7 +30,7 @@ class Profile:
     faults: FaultProfile = field(default_factory=FaultProfile)
 
     @staticmethod
-    def from_rng(rng: Random) -> "Profile":
+    def from_rng(rng: Random) -> Profile:
         """Choose random links (near or far, good or bad), disks (fast or slow) and snapshot intervals."""
         near = rng.choice([0.0002, 0.001, 0.005])
         links = LinkProfile(

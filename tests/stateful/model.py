@@ -91,7 +91,7 @@ class Change:
     """The keys that it sets in each item. None removes the item."""
     base: dict = field(default_factory=dict)
     """The keys from which it was computed. It may take effect only while they are the same."""
-    source: "Change | None" = field(default=None, repr=False)
+    source: Change | None = field(default=None, repr=False)
     """The change that it takes back, whose old version it restores, or whose release it promotes."""
     user: str = ADMIN
     terms: dict = field(default_factory=dict)

@@ -9,7 +9,7 @@ import pytest
 
 import nacos_core
 
-TOOLS = Path(nacos_core.__file__).parent / "tools"
+TOOLS = Path(nacos_core.__file__).parent / "cli"
 
 
 def find_files(pattern: str) -> set[str]:

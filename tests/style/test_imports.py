@@ -1,7 +1,5 @@
 """Rules for imports: their direction between folders, no cycles, and no trio, I/O or clock in the rules."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import re
@@ -24,17 +22,17 @@ LAYERS = (
     "consensus",
     "server",
     "features old_data",
-    "seeds",
+    "config_folders",
     "client",
     "node",
     "migration integrations",
     "testing",
-    "tools",
-    "cli container pytest_plugin __init__ __main__",
+    "cli",
+    "container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
 SERVER_SIDE = {"settings", "replication", "consensus", "server", "features", "old_data", "node"}
-CLIENT_SIDE = {"seeds", "client", "integrations"}
+CLIENT_SIDE = {"config_folders", "client", "integrations"}
 """The two sides stand beside each other, on the folders below ``replication``."""
 OUTSIDE_PLATFORMS = [path for path in sorted(SOURCE.rglob("*.py")) if path.parent != SOURCE / "system/platforms"]
 IMPURE_IN_FEATURES = {"api", "tasks", "feature"}
@@ -66,10 +64,19 @@ def parts_of(path: Path) -> tuple[str, ...]:
     return path.relative_to(SOURCE).with_suffix("").parts
 
 
+def place_of(path: Path) -> tuple[str, ...]:
+    """Return the parts of a path. A feature in a group is one part, such as ``changes/review``."""
+    match parts_of(path):
+        case ("features", "changes" | "cluster" as group, name, *below) if below:
+            return ("features", f"{group}/{name}", *below)
+        case parts:
+            return parts
+
+
 def is_pure(path: Path) -> bool:
     """Return whether a module holds rules, which must do the same on every member and in every simulated run."""
-    match parts_of(path):
-        case ("features", "backup", *_) | ("domain", "backups"):
+    match place_of(path):
+        case ("features", "backup", *_) | ("features", "cluster/unmerged", *_) | ("domain", "backups"):
             return False  # it is about files
         case ("formats" | "domain" | "old_data", *_):
             return True
@@ -77,7 +84,7 @@ def is_pure(path: Path) -> bool:
             return IMPURE_IN_FEATURES.isdisjoint((name, *below))
         case ("consensus", "peers", name):
             return name in ("addresses", "declarations", "envelopes", "frames", "handshake", "protocol")
-        case ("consensus", *_, name) | ("server", "push" | "standing", name) | ("replication", name):
+        case ("consensus", *_, name) | ("server", "push" | "readiness", name) | ("replication", name):
             return not name.endswith(("driver", "saved_instances", "udp_port", "proposals")) and path.parts[-2:] != (
                 "membership",
                 "view.py",
@@ -130,9 +137,10 @@ def test_whole_client_loads_nothing_of_the_server() -> None:
 def test_features_import_only_rules_of_other_features_without_cycles() -> None:
     needs: dict[str, set[str]] = {}
     for path, needed in all_imports():
-        user, used = parts_of(path), parts_of(needed)
+        user, used = place_of(path), place_of(needed)
         if user[0] == used[0] == "features" and user[1] != used[1]:
-            assert is_pure(needed), f"{path} imports {needed}"
+            saves_a_backup = (user[1], used[1]) == ("cluster/unmerged", "backup")
+            assert is_pure(needed) or saves_a_backup, f"{path} imports {needed}"
             needs.setdefault(user[1], set()).add(used[1])
     assert len(needs) > 2
     assert in_cycles(needs) == []
@@ -140,9 +148,9 @@ def test_features_import_only_rules_of_other_features_without_cycles() -> None:
 
 def test_replication_names_no_feature() -> None:
     """It may name only the stores of the core, and what 0.1.0 has fixed in snapshots and in the log."""
-    features = {path.name.removesuffix("s") for path in (SOURCE / "features").iterdir() if path.name[0] != "_"}
+    features = {path.parent.name.removesuffix("s") for path in (SOURCE / "features").rglob("feature.py")}
     # These words also have a general meaning.
-    common = {"backup", "change", "clock", "config", "key", "member", "memory", "namespace", "value"}
+    common = {"backup", "clock", "config", "key", "list", "member", "memory", "namespace", "store", "value"}
     words = (features - common) | {"quota", "announce", "changes"}
     found = set()
     for path in (SOURCE / "replication").glob("*.py"):
@@ -163,8 +171,8 @@ def test_no_decision_depends_on_the_name_of_a_module() -> None:
 
 
 def test_every_feature_is_in_the_list() -> None:
-    names = [path.name for path in (SOURCE / "features").iterdir() if (path / "__init__.py").exists()]
-    assert {importlib.import_module(f"nacos_core.features.{name}.feature").FEATURE for name in names} == set(FEATURES)
+    names = [".".join(parts_of(path)) for path in (SOURCE / "features").rglob("feature.py")]
+    assert {importlib.import_module(f"nacos_core.{name}").FEATURE for name in names} == set(FEATURES)
 
 
 def test_rules_use_no_trio_no_io_and_no_clock() -> None:

@@ -1,7 +1,5 @@
 """Folders that also run with settings of their own, on systems that this run cannot reach."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,20 +1,15 @@
 """Rules for the pages of the manual, and for the places that name them."""
 
-from __future__ import annotations
-
 import ast
 import re
 import subprocess
+from collections.abc import Iterator
 from functools import cache
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from manual.pages import PAGES, ROOT, read_steps
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 DOCS = ROOT / "docs"
 ALL = sorted({*ROOT.glob("*.md"), *ROOT.glob("*/*.md"), *DOCS.rglob("*.md")} - {*ROOT.glob(".*/*.md")})

@@ -1,7 +1,5 @@
 """Only ``system/platforms`` knows the operating systems. `make verify` also checks the types for each of them."""
 
-from __future__ import annotations
-
 import ast
 import subprocess
 import sys

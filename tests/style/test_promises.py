@@ -1,7 +1,5 @@
 """Each promise of the manual names tests that exist."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

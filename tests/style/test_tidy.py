@@ -1,26 +1,22 @@
 """Rules for the source tree."""
 
-from __future__ import annotations
-
 import json
 import re
 import runpy
 import subprocess
 import sys
 import tomllib
+from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib import metadata
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
 import nacos_core
 from nacos_core import _core
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 ROOT = Path(__file__).parents[2]
 CORE = ROOT / "rust" / "core" / "src"

@@ -4,8 +4,6 @@ A change of an English page fails here until its translation follows. A change o
 digest in the translation, which `python docs/scripts/translated.py PAGE` renews. Comments need no translation.
 """
 
-from __future__ import annotations
-
 import re
 import runpy
 from itertools import zip_longest

@@ -1,8 +1,7 @@
 """Manage the users of a running node over its API, as an administrator."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -10,8 +9,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
     from support.node_process import NodeProcess
 
 ADMINISTRATOR_PASSWORD = "correct horse battery staple"

@@ -1,7 +1,5 @@
 """An agent card of A2A 1.0 and two ``server.json`` of the MCP registry, for the tests with and without real clients."""
 
-from __future__ import annotations
-
 from typing import Any
 
 NEW_INTERFACE = {"url": "https://trips.example/v1", "protocolBinding": "GRPC", "protocolVersion": "1.0"}

@@ -1,7 +1,5 @@
 """The endpoints of the server and its API document, for tests that cover all of them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """A user's requests for the list of changes."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

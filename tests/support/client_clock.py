@@ -1,23 +1,19 @@
 """Skips the pauses of blocking clients, so that tests need no shorter intervals than users have."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import wraps
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+import pytest
 
 from nacos_core.client.connection import Connection
 from nacos_core.client.session import Session
 from nacos_core.client.threads import Loop
 from nacos_core.system.clock import monotonic_seconds
 from support.patience import wait_until
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
-    import pytest
 
 _STEP_S = 1.0
 

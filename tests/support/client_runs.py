@@ -1,7 +1,6 @@
 """Run test coroutines under trio or asyncio, and wait for updates of clients."""
 
-from __future__ import annotations
-
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -9,8 +8,6 @@ import anyio
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
     from nacos_core.common.latest_value import LatestValue
 
 

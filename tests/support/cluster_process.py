@@ -1,21 +1,17 @@
 """A cluster of real processes. Each has its own folder, and listens on loopback or on ``hosts``."""
 
-from __future__ import annotations
-
 import http.client
 import re
 import time
-from typing import TYPE_CHECKING, Self
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Self
 
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S, pause_after
 from support.ports import free_ports
 from support.wire import phrases
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-    from pathlib import Path
 
 ANSWER_WITHIN_S = 20.0
 """Timeout for a node that is stopped or isolated."""

@@ -6,13 +6,12 @@ and a missing one was lost. The writes of a chain use compare-and-set with the M
 lost or repeated write breaks the chain.
 """
 
-from __future__ import annotations
-
 import hashlib
 import http.client
 import random
 import threading
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
@@ -21,8 +20,6 @@ from support.wire import phrases
 from support.wire.client import ask_http
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from support.node_process import NodeProcess
 
 ANSWER_WITHIN_S = 4.0

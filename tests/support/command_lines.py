@@ -1,16 +1,11 @@
 """Parses command lines without running them."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Sequence
 
 import click
 
-from nacos_core.tools import TOOLS
-from nacos_core.tools.program import Program, build_serve
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+from nacos_core.cli.catalog import TOOLS
+from nacos_core.cli.program import Program, build_serve
 
 
 def parse_flags(arguments: Sequence[str]) -> dict[str, object]:

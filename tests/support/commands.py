@@ -1,30 +1,25 @@
 """Runs commands in the process of the test, and looks at what they print and send."""
 
-from __future__ import annotations
-
 import io
 import json
 import os
 import subprocess
 import sys
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, chdir, redirect_stderr, redirect_stdout
+from pathlib import Path
 from tempfile import TemporaryFile
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 from unittest.mock import patch
 from urllib.parse import urlencode
+
+import pytest
 
 from nacos_core import cli
 from nacos_core.client import values
 from nacos_core.client.http.connections import HttpClient
+from nacos_core.client.http.requests import Request
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-    from pathlib import Path
-
-    import pytest
-
-    from nacos_core.client.http.requests import Request
 
 
 class Printed(NamedTuple):

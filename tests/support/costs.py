@@ -4,19 +4,14 @@ Other work on the machine changes these times much less than it changes duration
 first test that uses it. The times come from /proc, so the option needs Linux.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import defaultdict
+from collections.abc import Generator
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -1,17 +1,13 @@
 """Kinds of damage to a data folder. It has a snapshot, and all entries before and after it, of about 1 kB each."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
 
 from support.commands import run_here
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 BLOCK_BYTES = 4096
 

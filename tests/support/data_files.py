@@ -1,12 +1,7 @@
 """Reads a data folder, also while its node runs."""
 
-from __future__ import annotations
-
 from contextlib import suppress
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from pathlib import Path
+from pathlib import Path
 
 
 def read_files(folder: Path) -> dict[Path, bytes]:

@@ -1,24 +1,18 @@
 """Realistic clients of service discovery: providers that change servers after a failure, and consumers that record all
 pushes."""
 
-from __future__ import annotations
-
 import http.client
 import itertools
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
+from collections.abc import Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Protocol, Self
+from typing import Protocol, Self
 
 from support.patience import PATIENCE_S
-from support.wire.client import Closed, GrpcConnection, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from support.wire.client import GrpcAnswer
+from support.wire.client import Closed, GrpcAnswer, GrpcConnection, ask_http, call_http
 
 SERVICE = "orders"
 KEY = {"namespace": "public", "serviceName": SERVICE, "groupName": "DEFAULT_GROUP"}

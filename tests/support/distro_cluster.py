@@ -1,9 +1,8 @@
 """A Distro cluster in one process: scheduled events, links that tests can cut, and no randomness."""
 
-from __future__ import annotations
-
 import heapq
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from nacos_core.consensus.distro.effects import MemberChanged, OwnerDeparted, RequestPage, Send, Serve
 from nacos_core.consensus.distro.events import (
@@ -19,13 +18,9 @@ from nacos_core.consensus.distro.events import (
     Unlinked,
 )
 from nacos_core.consensus.distro.machine import Machine
+from nacos_core.consensus.distro.messages import DistroMessage
+from nacos_core.consensus.distro.timing import Timing
 from support.distro_records import FakeRecords
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from nacos_core.consensus.distro.messages import DistroMessage
-    from nacos_core.consensus.distro.timing import Timing
 
 LATENCY_SECONDS = 0.002
 EPOCH_MS = 1_700_000_000_000

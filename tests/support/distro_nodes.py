@@ -1,8 +1,7 @@
 """Complete nodes in simulated time, with links that tests can cut and mend."""
 
-from __future__ import annotations
-
 import random
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
 import trio
@@ -14,8 +13,6 @@ from simulation.nodes.network import Wiring
 from simulation.nodes.scheduling import TrioTimeline, run
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
     from nacos_core.node import Node
 
 NAMES = ("n1", "n2", "n3")

@@ -1,14 +1,10 @@
 """Records of Distro in dicts, with the same rules as in the core, for tests of the Python part."""
 
-from __future__ import annotations
-
 import hashlib
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 import msgspec
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
 
 DELETE_MS = 30_000
 REMOVAL_KEPT_MS = 60_000

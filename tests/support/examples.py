@@ -1,7 +1,5 @@
 """The projects under examples/, and the command that their tests start."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

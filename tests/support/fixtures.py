@@ -1,25 +1,18 @@
 """A pytest plugin with the fixtures of all folders: nodes, clusters and connections, which end after the test."""
 
-from __future__ import annotations
-
 import signal
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from support.cluster_process import ClusterProcess, is_running
 from support.network_namespaces import NamespaceCluster, require_namespaces
-from support.node_process import NodeProcess
+from support.node_process import NodeProcess, StartNode
 from support.node_thread import NodeThread
 from support.peers import MemoryNetwork
 from support.wire.client import GrpcConnection
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from support.node_process import StartNode
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -4,8 +4,6 @@ Each command and each node still has its own process, streams, folder and enviro
 releases run this file too, so it uses only the standard library and the entry point of the command.
 """
 
-from __future__ import annotations
-
 import atexit
 import json
 import os
@@ -15,10 +13,7 @@ import socket
 import sys
 import warnings
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from typing import NoReturn
+from typing import Any, NoReturn
 
 LENGTH_BYTES = 4
 LIBRARIES = (
@@ -39,11 +34,11 @@ FOLDERS = (
     "migration",
     "node",
     "results",
-    "seeds",
+    "config_folders",
     "server",
     "system",
     "testing",
-    "tools",
+    "cli",
 )
 """Of the package. Nodes and commands normally import most of these modules only when they need them."""
 FULL_COST = {"HASH_COST_OF_TESTS": "full"}

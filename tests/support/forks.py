@@ -1,7 +1,5 @@
 """Start commands and nodes quickly: see ``fork_server``."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import select
@@ -11,17 +9,14 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from support.fork_client import request_fork
 from support.own_network import is_in_own_network
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
 
 
 @cache

@@ -1,7 +1,5 @@
 """Parameter values that match each other, so that random requests pass the name checks and find existing objects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 ODD = ("", "a b", "\x00", "n" * 3000, "\U0001f600", "-1", "1e400", "%", "\r\n")

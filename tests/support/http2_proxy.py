@@ -1,19 +1,14 @@
 """An HTTP/2 proxy like nginx with ``grpc_pass``: it sends each call to the server over a connection of its own."""
 
-from __future__ import annotations
-
 import socket
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
 
 from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.events import DataReceived, RequestReceived, ResponseReceived, StreamEnded, TrailersReceived
 from h2.exceptions import H2Error
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 class _Side:

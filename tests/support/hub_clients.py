@@ -1,7 +1,5 @@
 """A core with clients in memory, and its pushes on the clock of trio. No socket and no thread is involved."""
 
-from __future__ import annotations
-
 import json
 from contextlib import asynccontextmanager
 from types import SimpleNamespace

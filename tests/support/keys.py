@@ -1,7 +1,5 @@
 """A user's requests for single keys, of ``prod/G/a.yaml`` unless a field names another configuration."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,15 +1,11 @@
 """An MCP server with some tools, for both transports. Some of its paths misbehave on purpose."""
 
-from __future__ import annotations
-
 import json
 import queue
 import threading
+from collections.abc import Mapping
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import TYPE_CHECKING, Any, Self
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
+from typing import Any, Self
 
 TOOLS = [
     {"name": name, "description": f"does {name}", "inputSchema": {"type": "object", "default": None}} for name in "abc"

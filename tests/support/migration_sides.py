@@ -1,17 +1,18 @@
 """The two sides of a migration in tests: requests that do not use the code under test, and the command between them."""
 
-from __future__ import annotations
-
 import io
 import json
 import re
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, redirect_stderr, redirect_stdout
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
+from nacos_core.cli import migrate
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server import server as servers
 from nacos_core.client.http.api import AdminApi
@@ -20,12 +21,7 @@ from nacos_core.client.servers import parse_servers
 from nacos_core.migration import resources
 from nacos_core.migration.follow import Event, Follower
 from nacos_core.migration.state import State
-from nacos_core.tools import migrate
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable, Iterator
-    from pathlib import Path
 
 NO_CHECK = {"checkPort": "80", "useInstancePort4Check": "true", "healthChecker": '{"type":"NONE"}', "metadata": "{}"}
 

@@ -1,12 +1,11 @@
 """The Nacos of a test in `tests/nacos`: a running one, its recording, or a node in its place."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess
 import time
-from contextlib import redirect_stderr, redirect_stdout
+from collections.abc import Callable
+from contextlib import AbstractContextManager, redirect_stderr, redirect_stdout
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -19,9 +18,6 @@ from support.older_api import OlderApi
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from contextlib import AbstractContextManager
-
     from support.recorded_nacos import RecordedNacos
 
 

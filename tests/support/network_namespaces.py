@@ -5,13 +5,13 @@ test. A cut link drops all data silently, like a failed network: no connection i
 itself runs in another namespace, so the network of the machine does not change.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Self
+from pathlib import Path
+from typing import Self
 from unittest import mock
 
 import pytest
@@ -21,10 +21,6 @@ from support.node_process import NodeProcess
 from support.offline.sitecustomize import NETWORKS
 from support.own_network import own_network
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 PORT = 8848
 SECRET = "a secret of sixteen characters"

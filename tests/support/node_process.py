@@ -1,26 +1,20 @@
 """A node as a real process, with a command line, standard streams, signals and a data folder."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal
+import ssl
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from support.forks import ForkedProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    import ssl
-    from collections.abc import Mapping, Sequence
-
 
 COMMAND = (sys.executable, "-m", "nacos_core")
 WITHOUT_TRAILING_ENTRIES = """

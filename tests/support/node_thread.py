@@ -4,17 +4,17 @@ It is the node for tests of behaviour. Unlike a server of `nacos_core.testing`, 
 and answers through the same paths of the core as in production.
 """
 
-from __future__ import annotations
-
 import logging
+from collections.abc import AsyncIterator, Coroutine, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
 from nacos_core import settings
-from nacos_core.node import run_node
+from nacos_core.node import Node, run_node
 from nacos_core.node.background import Background
 from nacos_core.node.runtime import Runtime
 from nacos_core.system.logs import OneLine
@@ -24,10 +24,6 @@ from support.node_process import NO_HEALTH_CHECKS
 from support.ports import free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Coroutine, Iterator, Mapping
-    from pathlib import Path
-
-    from nacos_core.node import Node
     from support.wire.client import GrpcConnection
 
 PUSH_DELAY_S = 1.0

@@ -1,21 +1,16 @@
 """A node whose users sign in with a real OpenID Connect provider: the npm package `oidc-provider`, on loopback."""
 
-from __future__ import annotations
-
 import fcntl
 import shutil
 import subprocess
+from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_process import NodeProcess
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 FOLDER = Path(__file__).parent / "oidc_provider"
 CERTIFICATE = Path(__file__).parent / "localhost.pem"

@@ -1,7 +1,5 @@
 """Lets tests prepare and check a Nacos 1 or 2 with the requests of version 3 of the API."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import httpx

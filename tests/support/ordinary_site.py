@@ -4,15 +4,15 @@ It has three environments, teams with restricted users, programs that write all 
 members run with authentication, encryption, the audit log, validation and a webhook, and ``prod`` is protected.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import signal
 import sys
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import nacos_core
@@ -26,9 +26,6 @@ from support.values import done, set_value
 from support.webhook_receiver import Receiver
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     from support.node_process import NodeProcess
 
 ENVIRONMENTS = ("dev", "test", "prod")

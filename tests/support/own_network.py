@@ -1,16 +1,11 @@
 """A network namespace for a test that adds links, addresses or routes, so that the machine's network never changes."""
 
-from __future__ import annotations
-
 import os
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 _OF_THIS_THREAD = "/proc/thread-self/ns/net"
 _inside: list[threading.Thread] = []

@@ -1,13 +1,13 @@
 """A network in memory, and minimal nodes for tests of the connections between nodes."""
 
-from __future__ import annotations
-
 import logging
 import random
-from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any, NamedTuple
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AsyncExitStack, asynccontextmanager
+from typing import Any, NamedTuple
 
 import msgspec
+import pytest
 import trio
 import trio.testing
 
@@ -19,12 +19,6 @@ from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.peers.wire import Callbacks
 from nacos_core.replication.versions import VERSION
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
-    from contextlib import AsyncExitStack
-
-    import pytest
 
 SECRET = b"the secret of all the tests"
 MemoryStream = trio.StapledStream[trio.testing.MemorySendStream, trio.testing.MemoryReceiveStream]

@@ -1,12 +1,9 @@
 """Execution of commands without a log and without breaks, for tests of copies."""
 
-from __future__ import annotations
-
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from nacos_core.features.config.commands import PublishConfig
     from nacos_core.replication.commands import Outcome
 

@@ -4,8 +4,6 @@ Each pod is a network namespace with its own hosts file. A small API server tell
 of the StatefulSet.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal
@@ -13,18 +11,16 @@ import ssl
 import subprocess
 import sys
 import threading
+from collections.abc import Sequence
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from support.cluster_process import ask, is_running, wait_ready, wait_until
 from support.network_namespaces import PORT, SECRET, NamespaceCluster, _ip
 from support.node_process import NodeProcess
 from support.offline.sitecustomize import NAMES, NETWORKS
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 NAME, SERVICE, NAMESPACE = "nacos", "nacos-headless", "prod"
 _CODE = """

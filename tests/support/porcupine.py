@@ -1,7 +1,5 @@
 """The linearizability checker: a Go program that uses Porcupine."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ports for test servers. They stay free while a server is down, because outgoing connections never use them."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import random

@@ -1,9 +1,8 @@
 """Raft replicas in one process. Tests decide whether, and how often, each message is delivered."""
 
-from __future__ import annotations
-
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
@@ -14,19 +13,14 @@ from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.jobs import BeginEra, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
+from nacos_core.consensus.raft.messages import ReplicaMessage
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.consensus.sites.guard import EraGuard
+from nacos_core.consensus.sites.lineage import Lineage
 from nacos_core.consensus.sites.placement import Placement
-from nacos_core.errors import NotReady
+from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.replication.stream import Stream
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from nacos_core.consensus.raft.messages import ReplicaMessage
-    from nacos_core.consensus.sites.lineage import Lineage
-    from nacos_core.errors import NacosCoreError
 
 MANY_BYTES = 1 << 60
 STEPS_MAX = 10_000

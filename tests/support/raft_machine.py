@@ -1,21 +1,15 @@
 """A single Raft machine for tests of individual events and effects."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
 
 from nacos_core._core import Log
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import Effect, Send
 from nacos_core.consensus.raft.events import Event, LogSynced, Received, Started, Tick
 from nacos_core.consensus.raft.machine import Machine
 from nacos_core.consensus.raft.messages import AppendResponse, Heartbeat, Message, VoteResponse
 from nacos_core.consensus.raft.state import Role, State
 from support.raft_cluster import log_of, members
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from nacos_core.consensus.raft.configuration import Configuration
 
 Sent = list[tuple[str, Message]]
 

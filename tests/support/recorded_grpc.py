@@ -3,27 +3,23 @@
 These clients get no pushes, also while recording: their timing would decide which requests follow.
 """
 
-from __future__ import annotations
-
 import json
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 import anyio
 import msgspec
+import pytest
 from anyio.streams.stapled import StapledObjectStream
 
 from nacos_core import limits
 from nacos_core.client import session
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import ServerRefused
+from nacos_core.client.servers import ServerAddress
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    import pytest
-
-    from nacos_core.client.servers import ServerAddress
     from support.recorded_nacos import RecordedNacos
 
 _VARYING = ("requestId", "owner", "waitTime")

@@ -10,30 +10,25 @@ Older versions of Nacos ignore one of the two headers for tokens, and some forms
 tells which of these a request has used.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json
 import re
 import secrets
 import time
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from threading import Lock, Thread
-from typing import TYPE_CHECKING, Self
+from typing import Self
 from urllib.parse import parse_qsl, urlsplit
 
 import httpx
+import pytest
 
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-    from pathlib import Path
-
-    import pytest
 
 PASSWORD = "recorded"
 """The password of the user `nacos` in a replay. Recordings have no passwords, but lists of users have their hashes."""

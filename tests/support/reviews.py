@@ -1,16 +1,12 @@
 """Users of a server with the protected namespace ``prod``, for tests of reviews."""
 
-from __future__ import annotations
-
 import io
 import zipfile
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping
+from typing import Any
 
 from support.accounts import Accounts
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 CONFIG = "/nacos/v3/admin/cs/config"
 PROTECTION = "/nacos/v3/admin/review/protection"

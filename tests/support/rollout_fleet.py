@@ -1,15 +1,14 @@
 """Applications in a simulated cluster that listen to one configuration, over gRPC or by long polling."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import json
 import re
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import wraps
 from inspect import signature
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlencode
 
 import trio
@@ -17,12 +16,9 @@ import trio.testing
 
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
-from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.changes.rollouts.state import Rollouts
 from support.distro_nodes import NAMES, Nodes, play
 from support.rollout_reasons import check_answer, check_stored
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
 
 KEY = {"dataId": "app.txt", "groupName": "DEFAULT_GROUP"}
 OLD = "old"

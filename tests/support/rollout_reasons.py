@@ -6,8 +6,8 @@ from pathlib import Path
 
 import msgspec
 
-from nacos_core.features.change_store.reasons import Reason, StoredReason
-from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.changes.rollouts.state import Rollouts
+from nacos_core.features.changes.store.reasons import Reason, StoredReason
 from nacos_core.old_data.stored_reasons import list_parts
 
 TABLE = Path(__file__).parents[2] / "console" / "src" / "views" / "rollouts" / "reasons.ts"

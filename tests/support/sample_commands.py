@@ -1,8 +1,6 @@
 """A story in which every replicated command occurs, and changes something unless a comment says otherwise."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 from msgspec.structs import replace
 
@@ -15,9 +13,39 @@ from nacos_core.features.accounts import exposure
 from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
-from nacos_core.features.change_store.commands import NoteBulkWrite, PartOf
-from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.clocks.commands import ShiftTime
+from nacos_core.features.changes.review.commands.authoring import (
+    ReviseRequest,
+    SaveRequest,
+    SaveResourceRequest,
+    ScheduleRequest,
+)
+from nacos_core.features.changes.review.commands.decisions import (
+    ApproveRequest,
+    ForgetRequests,
+    RejectRequest,
+    RunCheckedRequest,
+    RunDueRequest,
+    WithdrawRequest,
+)
+from nacos_core.features.changes.review.commands.following import RebaseRequest
+from nacos_core.features.changes.review.commands.guarded import Guarded
+from nacos_core.features.changes.review.commands.protections import (
+    Override,
+    Permit,
+    Protect,
+    ProtectWithAi,
+    Unprotect,
+    UnprotectAndAnnounce,
+)
+from nacos_core.features.changes.review.state import Keyed, Reviews
+from nacos_core.features.changes.rollouts import commands as rollouts
+from nacos_core.features.changes.rollouts.evidence import Evidence
+from nacos_core.features.changes.rollouts.state import Baseline, Rollouts, Tally
+from nacos_core.features.changes.store.commands import NoteBulkWrite, PartOf
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.features.cluster.clocks.commands import ShiftTime
+from nacos_core.features.cluster.memory.commands import ForgetPast
+from nacos_core.features.cluster.replicas.commands import FinishUpgrade
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, ConfigChange, UndoChange, revision_of
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
@@ -26,42 +54,12 @@ from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDe
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
-from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.namespaces import commands as namespaces
 from nacos_core.features.naming import commands as naming
 from nacos_core.features.naming import instance_log
 from nacos_core.features.naming.changes import CreateService, InstanceName, Selector, write_change
 from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
-from nacos_core.features.replicas.commands import FinishUpgrade
-from nacos_core.features.review.commands.authoring import (
-    ReviseRequest,
-    SaveRequest,
-    SaveResourceRequest,
-    ScheduleRequest,
-)
-from nacos_core.features.review.commands.decisions import (
-    ApproveRequest,
-    ForgetRequests,
-    RejectRequest,
-    RunCheckedRequest,
-    RunDueRequest,
-    WithdrawRequest,
-)
-from nacos_core.features.review.commands.following import RebaseRequest
-from nacos_core.features.review.commands.guarded import Guarded
-from nacos_core.features.review.commands.protections import (
-    Override,
-    Permit,
-    Protect,
-    ProtectWithAi,
-    Unprotect,
-    UnprotectAndAnnounce,
-)
-from nacos_core.features.review.state import Keyed, Reviews
-from nacos_core.features.rollouts import commands as rollouts
-from nacos_core.features.rollouts.evidence import Evidence
-from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import commands as webhooks
@@ -69,12 +67,8 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.results.keys import KeyEdit
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from nacos_core.replication.state_machine import StateMachine
 
 SERVICE = ("dev", "G", "shop")
 INSTANCE = b'{"ip":"10.0.0.1","port":80,"ephemeral":false}'

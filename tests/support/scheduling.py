@@ -1,14 +1,9 @@
 """Distributes the tests to the workers of a run, so that no long test is left alone at its end."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING
 
+import pytest
 from xdist.scheduler import LoadFileScheduling
-
-if TYPE_CHECKING:
-    import pytest
 
 _INDEPENDENT = re.compile(
     r"tests/(simulation/test_(\w*mutants|promises|restarts|clocks|sites)|manual/test_guides)\.py::"

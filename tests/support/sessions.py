@@ -1,7 +1,5 @@
 """Hubs that tests feed with bytes, and requests of clients. Property tests use them to test both protocol engines."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from urllib.parse import quote

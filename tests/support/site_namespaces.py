@@ -1,7 +1,5 @@
 """Two sites in network namespaces. Each has a switch, and a link with a delay connects the switches."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,22 +1,22 @@
 """Single nodes with real folders, whose time a test skips and whose wall clock it sets."""
 
-from __future__ import annotations
-
 import os
 import time
+from collections.abc import Callable
 from contextlib import asynccontextmanager
 from functools import partial, wraps
 from inspect import signature
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import msgspec
 import trio
 
 from nacos_core.consensus.raft import snapshots
 from nacos_core.features.backup.restoration import restore
+from nacos_core.features.changes.review.commands.authoring import SaveRequest
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.review.commands.authoring import SaveRequest
-from nacos_core.features.review.commands.decisions import ApproveRequest
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import encode
@@ -24,10 +24,6 @@ from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock, pause
 from support.node_thread import finish_writes
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
 
 HOUR_MS = 3_600_000
 DAY_MS = 24 * HOUR_MS

@@ -1,15 +1,10 @@
 """A pytest plugin that makes skipped tests visible: the run ends with a list of them, and with CI=true they fail."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING
+from collections.abc import Generator
 
 import pytest
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
 
 
 def is_ci() -> bool:

@@ -1,13 +1,8 @@
 """Mark parameter values that only `make test-all` uses."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
 
 import pytest
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 
 def slow_after(count: int, values: Iterable[object]) -> list[object]:

@@ -4,17 +4,11 @@ A sweep inside a test uses `part` or `extent`. The marker `sweep(count)` keeps `
 The part leaves out the tests with the marker `thorough`. This module is also the plugin for both markers.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
 
 import pytest
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
 
 IS_WHOLE = {"whole": True, "part": False}[os.environ.get("NACOS_TEST_SWEEPS", "whole")]
 

@@ -1,7 +1,5 @@
 """Outside programs that some tests need."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

@@ -1,7 +1,5 @@
 """A user's requests for named values and templates, in the namespace ``prod`` unless a field names another."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,16 +1,12 @@
 """A receiver of webhooks on a free port of the loopback interface."""
 
-from __future__ import annotations
-
 import json
+import ssl
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    import ssl
 
 
 class Received(NamedTuple):

@@ -1,13 +1,9 @@
 """Counts work instead of time, so that a test of a cost has the same result on every machine."""
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from types import FrameType
+from collections.abc import Callable
+from types import FrameType
+from typing import Any
 
 
 def within_steps[T](steps_max: int, call: Callable[..., T], *arguments: object) -> T:

@@ -1,7 +1,5 @@
 """Changes of the wall clock: they do not make any deadline overdue."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 import trio.testing

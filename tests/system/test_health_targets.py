@@ -1,7 +1,5 @@
 """Health checks connect only to IP addresses in the listed networks."""
 
-from __future__ import annotations
-
 from ipaddress import ip_address
 
 import pytest

@@ -1,9 +1,7 @@
 """A node takes no port on which another server answers, and runs no cluster that its system does not support."""
 
-from __future__ import annotations
-
 import socket
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -14,9 +12,6 @@ from nacos_core.settings import Settings
 from nacos_core.system.listeners import open_listener
 from nacos_core.system.platforms import PLATFORM
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 FORGOTTEN = "another server answers there, such as a forgotten Nacos"
 

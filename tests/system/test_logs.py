@@ -1,11 +1,9 @@
 """Log records as JSON, the record of a start, and slow requests with their cause."""
 
-from __future__ import annotations
-
 import json
 import logging
 import time
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -17,9 +15,6 @@ from nacos_core.system.logs import JsonLine
 from nacos_core.system.stalls import NO_LEADER, Stalls
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 def record(message: str, *arguments: object, **attributes: object) -> logging.LogRecord:

@@ -1,7 +1,5 @@
 """What a node does differently on macOS. Stand-ins take the place of the three calls that Linux lacks."""
 
-from __future__ import annotations
-
 import errno
 import logging
 import os
@@ -9,8 +7,8 @@ import random
 import resource
 import subprocess
 import sys
+from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -18,9 +16,6 @@ from nacos_core.server.connections import ports
 from nacos_core.system import resources
 from nacos_core.system.platforms import macos, unix
 from nacos_core.system.platforms.interface import MemoryUse
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 MAC = macos.MacOS()
 SETTINGS = {"kern.maxfilesperproc": 2000, "kern.ipc.somaxconn": 128}

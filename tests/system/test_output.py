@@ -1,7 +1,5 @@
 """The log of a program whose reader does not read."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

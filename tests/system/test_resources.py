@@ -1,12 +1,10 @@
 """Resource limits of the system and the limits derived from them."""
 
-from __future__ import annotations
-
 import errno
 import resource
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -14,9 +12,6 @@ from nacos_core.system import resources
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.platforms.control_groups import find_memory_limits, find_processor_limits
 from nacos_core.system.resources import CLIENTS_FEW_COUNT, DESCRIPTORS_RESERVED_COUNT, UNFINISHED_REQUESTS_BYTES_MAX
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 def test_resource_shortage_is_found_in_the_cause_of_an_error() -> None:

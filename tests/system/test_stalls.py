@@ -1,7 +1,5 @@
 """Warnings about pauses of the process and slow syncs."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

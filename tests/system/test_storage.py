@@ -1,9 +1,8 @@
 """Durability of the node's folders and small files."""
 
-from __future__ import annotations
-
 import os
 import shutil
+from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
@@ -14,8 +13,6 @@ from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.storage import RESERVE_BYTES, RESERVE_FILE, RESERVE_RENEWAL_SECONDS, Folder
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from trio.testing import MockClock
 
 

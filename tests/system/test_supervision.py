@@ -1,7 +1,5 @@
 """Supervision: unexpected errors end neither the node nor other tasks."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 

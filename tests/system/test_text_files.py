@@ -1,7 +1,5 @@
 """Text files are decoded as editors save them, or refused with the cause. They are never misread."""
 
-from __future__ import annotations
-
 import codecs
 
 import pytest

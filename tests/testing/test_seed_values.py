@@ -1,19 +1,14 @@
 """Values, templates and common files in start data."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 import nacos_core.testing
+from nacos_core.config_folders.folder import SeedFolder
 from nacos_core.errors import SettingsError
-from nacos_core.seeds.folder import SeedFolder
 from nacos_core.testing.planting import plan_changes
 from testing.test_seeds import write
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 COMMON = {"common/a/namespaces.yaml": "- public\n- dev", "common/a/configs/a.txt": "${{ a }}"}
 TEMPLATE = COMMON | {

@@ -1,31 +1,26 @@
 """Start data of test servers: read from a dict or a folder, and kept in step with a folder that changes."""
 
-from __future__ import annotations
-
 import ast
 import codecs
 import io
 import os
 import re
 import zipfile
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 import nacos_core
+from nacos_core.config_folders.folder import SeedFolder
+from nacos_core.config_folders.reading import Seeds
 from nacos_core.domain.config import archive
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.seeds.folder import SeedFolder
-from nacos_core.seeds.reading import Seeds
+from nacos_core.node import Node
 from nacos_core.testing.planting import plan_changes, plant
 from nacos_core.testing.sources import read_seeds
 from support.paths import ROOT
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from nacos_core.node import Node
 
 APP = ("public", "DEFAULT_GROUP", "app.yaml")
 ORDERS = ("public", "DEFAULT_GROUP", "orders")

@@ -1,7 +1,5 @@
 """With a stopped clock, only the test moves time, and all that is not about time still works."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing

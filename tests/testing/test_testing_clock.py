@@ -1,16 +1,14 @@
 """Time on demand: what expires, and what must not."""
 
-from __future__ import annotations
-
 import json
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Iterator
 from contextlib import closing
 from http.client import HTTPConnection
 from itertools import count
-from typing import TYPE_CHECKING
 
 import pytest
 import trio
@@ -22,9 +20,6 @@ from nacos_core.features.accounts.limits import TOKEN_TTL_SECONDS
 from nacos_core.features.naming.tasks.heartbeat import EMPTY_SERVICE_SCAN_SECONDS
 from nacos_core.testing.clock import MovableClock
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @pytest.fixture(scope="module")

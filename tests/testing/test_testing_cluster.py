@@ -1,11 +1,9 @@
 """A cluster inside a test: members can be killed, restarted and separated."""
 
-from __future__ import annotations
-
 import socket
 import sys
 import urllib.request
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -15,9 +13,6 @@ from nacos_core import limits
 from nacos_core.node.embedded_cluster import RESERVATION_OFFSET, cluster_settings
 from support.accounts import log_in
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @pytest.fixture

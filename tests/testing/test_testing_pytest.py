@@ -1,13 +1,11 @@
 """The pytest fixtures, in projects without any configuration."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -15,9 +13,6 @@ from nacos_core import pytest_plugin
 from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.ports import closed_address
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 _UNUSED = ("cacheprovider", "schemathesis", "benchmark", "hypothesispytest")
 

@@ -1,7 +1,5 @@
 """A server inside a test: usable from any thread and under any event loop, and gone without a trace."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import itertools
@@ -12,9 +10,10 @@ import sys
 import threading
 import urllib.parse
 import urllib.request
+from collections.abc import Iterator
 from contextlib import closing
+from pathlib import Path
 from socket import create_connection
-from typing import TYPE_CHECKING
 
 import pytest
 import trio
@@ -25,10 +24,6 @@ from nacos_core.node.embedded import ConfigService
 from support.node_process import log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 
 @pytest.fixture(scope="module")

@@ -1,12 +1,11 @@
 """Requests and faults of a server in a test, with clients of both protocols."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import threading
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -14,7 +13,7 @@ import trio.testing
 
 import nacos_core
 from nacos_core import _core, limits, testing
-from nacos_core.client import ServerRefused
+from nacos_core.client import Client, ServerRefused
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.login import CLIENT_TOKEN_FRESH_SECONDS
 from nacos_core.domain.naming.model import Instance
@@ -23,6 +22,8 @@ from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.server.push.retries import PUSH_ACK_TIMEOUT_SECONDS, PUSH_RETRY_SECONDS
 from nacos_core.settings import Settings
+from nacos_core.system.storage import LogSync
+from nacos_core.testing import Server
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.requests import KINDS
 from nacos_core.testing.traffic import Traffic
@@ -30,13 +31,6 @@ from support.client_runs import eventually, next_state, run, until
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import Closed, GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterator
-
-    from nacos_core.client import Client
-    from nacos_core.system.storage import LogSync
-    from nacos_core.testing import Server
 
 V1, V2, V3 = "/nacos/v1", "/nacos/v2", "/nacos/v3"
 CONFIG = {"dataId": "a", "content": "1"}

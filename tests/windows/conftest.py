@@ -3,12 +3,11 @@
 Windows has no node. There, ``NACOS_TEST_WINDOWS_NODE`` names one with authentication and the password below.
 """
 
-from __future__ import annotations
-
 import os
 import sys
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from pathlib import Path
 from uuid import uuid4
 
 import pytest
@@ -16,10 +15,6 @@ import pytest
 import nacos_core
 from support.patience import PATIENCE_S
 from windows.programs import NODE_VARIABLE, PASSWORD, Program
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 if sys.platform == "win32":
     import ctypes

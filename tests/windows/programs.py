@@ -1,18 +1,14 @@
 """Programs of a user, with pipes and with a console of their own for Ctrl-C."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess
 import sys
 import time
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from collections.abc import Callable
+from typing import Any, NamedTuple, Self
 
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 IS_WINDOWS = sys.platform == "win32"
 NODE_VARIABLE = "NACOS_TEST_WINDOWS_NODE"

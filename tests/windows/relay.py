@@ -1,7 +1,5 @@
 """A TCP relay in front of the node. The tests cannot stop a node on another system, but they can cut this."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from contextlib import suppress

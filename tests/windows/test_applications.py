@@ -1,25 +1,18 @@
 """Registration under uvicorn, and calls by service name."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import httpx
 import pytest
 
+import nacos_core
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support.patience import PATIENCE_S
-from windows.programs import wait_until
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    import nacos_core
-    from windows.programs import Program
+from windows.programs import Program, wait_until
 
 CERTIFICATE = str(Path(__file__).parents[1] / "support" / "localhost.pem")
 APPLICATION = """

@@ -1,14 +1,13 @@
 """The blocking and the asynchronous client, live settings and the cache."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -18,13 +17,8 @@ from nacos_core.client.remedies import explain
 from nacos_core.common.windows_names import is_reserved
 from nacos_core.system import atomic_file
 from support.patience import PATIENCE_S
-from windows.programs import IS_WINDOWS, wait_until
+from windows.programs import IS_WINDOWS, Program, wait_until
 from windows.relay import Relay
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from windows.programs import Program
 
 TEXT = "greeting: 你好 é 🙂\r\nlast: line\n"
 LOOPS = [asyncio.SelectorEventLoop, *([asyncio.ProactorEventLoop] if IS_WINDOWS else [])]

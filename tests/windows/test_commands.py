@@ -1,23 +1,19 @@
 """The commands with the pipes, code pages and keys of Windows."""
 
-from __future__ import annotations
-
 import codecs
 import json
 import sys
 import zipfile
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
-from windows.programs import COMMAND, IS_WINDOWS, PATIENTLY, run
+from windows.programs import COMMAND, IS_WINDOWS, PATIENTLY, Program, run
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     import nacos_core
-    from windows.programs import Program
 
 TEXT = "a: 你好 é €\nb: \x1a\r\nc: 🙂\n"
 

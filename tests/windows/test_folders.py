@@ -1,23 +1,16 @@
 """``config plan``, ``apply`` and ``export --folder`` with the names and line ends of Windows."""
 
-from __future__ import annotations
-
 import codecs
 import os
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
 import nacos_core
 from nacos_core.common.windows_names import is_reserved
 from support.patience import PATIENCE_S
-from windows.programs import IS_WINDOWS, Done, run
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from windows.programs import Program
+from windows.programs import IS_WINDOWS, Done, Program, run
 
 AUTO = () if IS_WINDOWS else ("--line-ends", "auto")
 """The default of Windows."""

@@ -1,19 +1,14 @@
 """What ``system/platforms`` promises on every system, where no test of a node or a command shows it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
 import time
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from nacos_core.system.platforms import PLATFORM
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 PYTHON = [sys.executable, "-c"]
 PRELUDE = "import sys; from nacos_core.system.platforms import PLATFORM\n"

@@ -3,8 +3,6 @@
 The first argument is the folder that keeps Wine, its drive and the interpreter. Further arguments are for pytest.
 """
 
-from __future__ import annotations
-
 import locale
 import os
 import shutil

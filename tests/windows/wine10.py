@@ -1,7 +1,5 @@
 """Finds Wine 10. Wine 8 lacks CopyFile2, which CPython calls, and cannot load extensions that are written in Rust."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Compiles the wheel for Windows on Linux, without optimization."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

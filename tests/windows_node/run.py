@@ -1,7 +1,5 @@
 """Test the node for Windows in Wine 10: ``make test-windows-node``."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

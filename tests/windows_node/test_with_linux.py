@@ -1,7 +1,5 @@
 """Data moves between a node in Wine and a node on Linux. `make test-windows-node` runs these tests."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
@@ -9,7 +7,7 @@ import sys
 import tempfile
 from dataclasses import dataclass
 from itertools import permutations
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -18,9 +16,6 @@ from support.cluster_writers import Writers
 from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S, wait_until
 from windows_node.run import WINE_VARIABLE
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 CONTENTS = {f"app-{number}.txt": f"问候 {number}\r\n\x1a\n" * 8**number for number in range(5)}
 """With bytes that the text mode of Windows would change."""

@@ -1,19 +1,16 @@
 """Writes the settings of a node as typed arguments, which editors and type checkers cannot derive from their table."""
 
-from __future__ import annotations
-
+from annotationlib import Format
+from collections.abc import Iterator, Sequence
 from dataclasses import fields
 from datetime import timedelta
 from inspect import signature
 from pathlib import Path
-from typing import TYPE_CHECKING, get_args
+from typing import get_args
 
 from nacos_core.node import opening
 from nacos_core.settings import OPTIONS, Option, Settings, Strictness, table
 from nacos_core.settings.parsers import OneOf
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
 
 FILE = Path(table.__file__).with_name("arguments.py")
 HEAD = '''"""Further arguments of ``open_node`` and ``open_cluster``. `make api` writes them from ``table.py``."""
@@ -36,8 +33,12 @@ TYPES = {
 def render() -> str:
     """Return the module."""
     names = [each.name for each in fields(Settings)]
-    of_node = set(names) - signature(opening.open_node).parameters.keys()
-    of_cluster = set(names) - signature(opening.open_cluster).parameters.keys() - opening.OF_ONE_MEMBER
+    of_node = set(names) - signature(opening.open_node, annotation_format=Format.FORWARDREF).parameters.keys()
+    of_cluster = (
+        set(names)
+        - signature(opening.open_cluster, annotation_format=Format.FORWARDREF).parameters.keys()
+        - opening.OF_ONE_MEMBER
+    )
     classes = (
         ("_Shared(TypedDict, total=False)", "Those of both functions. None selects the default.", of_node & of_cluster),
         ("NodeArguments(_Shared, total=False)", "Those of ``open_node``.", of_node - of_cluster),

@@ -1,20 +1,16 @@
 """The text of cli.md, from the parsers of the commands. Their help differs with the terminal."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
+from collections.abc import Iterator
 from importlib import import_module
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import click
 
-from nacos_core.tools import SUMMARIES, TOOLS
-from nacos_core.tools.shared.commands import Argument, Option
-from nacos_core.tools.shared.exit_codes import MEANINGS
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from nacos_core.cli.catalog import SUMMARIES, TOOLS
+from nacos_core.cli.shared.commands import Argument, Option
+from nacos_core.cli.shared.exit_codes import MEANINGS
 
 SHARED = {
     "Server options": "--context --server --json --username --password --ca-file --cert-file --key-file --timeout",

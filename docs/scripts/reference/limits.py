@@ -5,16 +5,12 @@
 the unit: bytes and durations are shown with theirs.
 """
 
-from __future__ import annotations
-
 import math
 import re
+from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from typing import Any
 
 ROOT = Path(__file__).parents[3]
 SIZES = {"GiB": 1024**3, "MiB": 1024**2, "KiB": 1024}

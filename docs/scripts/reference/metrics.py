@@ -4,15 +4,11 @@ A running node exports only the metrics of its options and its platform, so this
 test_monitoring.py compares the result with the output of a cluster.
 """
 
-from __future__ import annotations
-
 import ast
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from typing import NamedTuple
 
 PACKAGE = Path(__file__).parents[3] / "python" / "nacos_core"
 OWN_PREFIX = "nacos_core_"

@@ -302,22 +302,22 @@ class BlockingClient:
     """The services of the namespace."""
     locks: BlockingLockClient
     """The locks of the cluster."""
-    keys: LazyPart["BlockingKeys"] = LazyPart("keys", "Keys")
-    values: LazyPart["BlockingValues"] = LazyPart("values", "Values")
-    gray: LazyPart["BlockingGrayReleases"] = LazyPart("gray", "GrayReleases")
-    ai: LazyPart["BlockingAiRegistry"] = LazyPart("ai", "AiRegistry")
-    changes: LazyPart["BlockingChanges"] = LazyPart("changes", "Changes")
-    namespaces: LazyPart["BlockingNamespaces"] = LazyPart("namespaces", "Namespaces")
-    users: LazyPart["BlockingUsers"] = LazyPart("accounts", "Users")
-    roles: LazyPart["BlockingRoles"] = LazyPart("accounts", "Roles")
-    permissions: LazyPart["BlockingPermissions"] = LazyPart("accounts", "Permissions")
-    tokens: LazyPart["BlockingTokens"] = LazyPart("accounts", "Tokens")
-    access: LazyPart["BlockingAccess"] = LazyPart("access", "Access")
-    webhooks: LazyPart["BlockingWebhooks"] = LazyPart("webhooks", "Webhooks")
-    cluster: LazyPart["BlockingCluster"] = LazyPart("cluster", "Cluster")
-    backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")
-    places: LazyPart["BlockingPlaces"] = LazyPart("places", "Places")
-    matches: LazyPart["BlockingMatches"] = LazyPart("matches", "Matches")
+    keys: LazyPart[BlockingKeys] = LazyPart("keys", "Keys")
+    values: LazyPart[BlockingValues] = LazyPart("values", "Values")
+    gray: LazyPart[BlockingGrayReleases] = LazyPart("gray", "GrayReleases")
+    ai: LazyPart[BlockingAiRegistry] = LazyPart("ai", "AiRegistry")
+    changes: LazyPart[BlockingChanges] = LazyPart("changes", "Changes")
+    namespaces: LazyPart[BlockingNamespaces] = LazyPart("namespaces", "Namespaces")
+    users: LazyPart[BlockingUsers] = LazyPart("accounts", "Users")
+    roles: LazyPart[BlockingRoles] = LazyPart("accounts", "Roles")
+    permissions: LazyPart[BlockingPermissions] = LazyPart("accounts", "Permissions")
+    tokens: LazyPart[BlockingTokens] = LazyPart("accounts", "Tokens")
+    access: LazyPart[BlockingAccess] = LazyPart("access", "Access")
+    webhooks: LazyPart[BlockingWebhooks] = LazyPart("webhooks", "Webhooks")
+    cluster: LazyPart[BlockingCluster] = LazyPart("cluster", "Cluster")
+    backups: LazyPart[BlockingBackups] = LazyPart("backups", "Backups")
+    places: LazyPart[BlockingPlaces] = LazyPart("places", "Places")
+    matches: LazyPart[BlockingMatches] = LazyPart("matches", "Matches")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
         if not callable(open):

@@ -7,10 +7,11 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 import anyio
 import msgspec
+from anyio.abc import ByteStream
 
 from nacos_core import limits
 from nacos_core.client.connection import Connection
@@ -32,14 +33,10 @@ from nacos_core.client.remedies import (
     first_reason,
     is_unknown_name,
 )
+from nacos_core.client.servers import ServerAddress
 from nacos_core.client.session import GrpcResponse
 from nacos_core.client.spelling import option
-
-if TYPE_CHECKING:
-    from anyio.abc import ByteStream
-
-    from nacos_core.client.servers import ServerAddress
-    from nacos_core.client.tls import Tls
+from nacos_core.client.tls import Tls
 
 Outcome: TypeAlias = Literal["ok", "note", "problem"]
 
@@ -93,11 +90,11 @@ class _Storage(msgspec.Struct):
 
 
 async def diagnose(
-    server: "ServerAddress",
+    server: ServerAddress,
     *,
     environment: Mapping[str, str],
     login: Login | None = None,
-    tls: "Tls | None" = None,
+    tls: Tls | None = None,
     timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
 ) -> list[Finding]:
     """Run all checks whose requirements are met.
@@ -128,7 +125,7 @@ async def diagnose(
 
 
 async def _check_nacos(
-    server: "ServerAddress", http: "_HttpResult", login: Login | None, tls: "Tls | None", timeout_seconds: float
+    server: ServerAddress, http: _HttpResult, login: Login | None, tls: Tls | None, timeout_seconds: float
 ) -> list[Finding]:
     """Check the upgrade, the login and the room of a server that has answered with its state."""
     findings = []
@@ -141,7 +138,7 @@ async def _check_nacos(
 
 
 async def _explain_no_grpc(
-    server: "ServerAddress", state: dict[str, object], tls: "Tls | None", timeout_seconds: float
+    server: ServerAddress, state: dict[str, object], tls: Tls | None, timeout_seconds: float
 ) -> Finding | None:
     """Return why this server has no gRPC port to check, if that is so."""
     version = str(state.get("version") or "")
@@ -153,7 +150,7 @@ async def _explain_no_grpc(
 
 
 async def _check_grpc_ports(
-    server: "ServerAddress", ports: Iterable[int], tls: "Tls | None", timeout_seconds: float
+    server: ServerAddress, ports: Iterable[int], tls: Tls | None, timeout_seconds: float
 ) -> list[Finding]:
     """Return the finding of the first port that works, or else the failures of all."""
     failures = []
@@ -177,7 +174,7 @@ def _problem(check: str, text: str) -> Finding:
     return Finding(check=check, outcome="problem", text=text)
 
 
-def _check_proxy_variables(server: "ServerAddress", environment: Mapping[str, str]) -> list[Finding]:
+def _check_proxy_variables(server: ServerAddress, environment: Mapping[str, str]) -> list[Finding]:
     known = {name.lower(): value for name, value in environment.items()}
     proxy = known.get("https_proxy" if server.is_secure else "http_proxy") or known.get("all_proxy")
     exceptions = [each.strip().lstrip(".") for each in known.get("no_proxy", "").split(",") if each.strip()]
@@ -200,7 +197,7 @@ class _HttpResult(NamedTuple):
     has_logins: bool = False
 
 
-async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> _HttpResult:
+async def _check_http(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> _HttpResult:
     """Check the HTTP port, health and clock."""
     port, findings = server.http_port, list[Finding]()
     async with HttpClient(tls, timeout_seconds) as http:
@@ -231,14 +228,14 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
     return _HttpResult(findings, state, is_login_required=is_login_required, has_logins=checks_passwords)
 
 
-async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:
+async def _is_console_port(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> bool:
     with suppress(HttpFailure):
         async with HttpClient(tls, timeout_seconds) as http:
             return "port of the console" in (await http.get(server, "/nacos/v1/ns/operator/metrics")).text
     return False
 
 
-async def _read_troubles(http: HttpClient, server: "ServerAddress") -> list[str]:
+async def _read_troubles(http: HttpClient, server: ServerAddress) -> list[str]:
     """Return the troubles that the server names. Nacos has none."""
     with suppress(msgspec.MsgspecError):
         response = await http.get(server, _TROUBLES_PATH)
@@ -247,7 +244,7 @@ async def _read_troubles(http: HttpClient, server: "ServerAddress") -> list[str]
 
 
 async def _describe_room(
-    server: "ServerAddress", tls: "Tls | None", token: str | None, timeout_seconds: float
+    server: ServerAddress, tls: Tls | None, token: str | None, timeout_seconds: float
 ) -> list[Finding]:
     """Say what takes the memory for stored data, unless that is nearly empty or the server does not tell this user."""
     try:
@@ -267,7 +264,7 @@ async def _describe_room(
     return [_note("room", text)]
 
 
-def _explain_foreign(server: "ServerAddress", response: Response) -> str:
+def _explain_foreign(server: ServerAddress, response: Response) -> str:
     port, status = server.http_port, response.status
     if 300 <= status < 400:
         return f"port {port} redirects to {response.headers.get('location', 'nowhere')}: clients need the final address"
@@ -284,7 +281,7 @@ def _explain_foreign(server: "ServerAddress", response: Response) -> str:
     )
 
 
-def _explain_http_error(server: "ServerAddress", tls: "Tls | None", error: HttpFailure) -> str:
+def _explain_http_error(server: ServerAddress, tls: Tls | None, error: HttpFailure) -> str:
     place, reason = f"port {server.http_port} of {server.host}", first_reason(error)
     if problem := explain_tls_error(reason, tls):
         may_be_proxied = "WRONG_VERSION_NUMBER" in reason or "record layer" in reason
@@ -298,7 +295,7 @@ def _explain_http_error(server: "ServerAddress", tls: "Tls | None", error: HttpF
     return f"{place}: {reason}: read the log of the server"
 
 
-def _explain_no_connection(server: "ServerAddress", port: int, reason: str) -> str:
+def _explain_no_connection(server: ServerAddress, port: int, reason: str) -> str:
     if is_unknown_name(reason):
         return f"the name {server.host} {UNKNOWN_NAME}: correct it, or add it to DNS"
     return f"no connection to port {port} of {server.host} ({reason}): start the server, or open the port"
@@ -321,7 +318,7 @@ def _check_clock(date: str | None, sent_at: datetime, received_at: datetime) -> 
 
 
 async def _check_login(
-    server: "ServerAddress", login: Login | None, http: _HttpResult, findings: list[Finding]
+    server: ServerAddress, login: Login | None, http: _HttpResult, findings: list[Finding]
 ) -> str | None:
     """Return the token if the user can log in."""
     if login is None:
@@ -354,7 +351,7 @@ async def _check_login(
 # --- gRPC ------------------------------------------------------------------------------------------------------------
 
 
-async def _check_grpc(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> Finding:
+async def _check_grpc(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> Finding:
     port = server.grpc_port
     try:
         refusal = await _explain_first_bytes(server, tls, timeout_seconds)
@@ -375,7 +372,7 @@ async def _check_grpc(server: "ServerAddress", tls: "Tls | None", timeout_second
         return _problem("gRPC", f"port {port} closes connections: forward it to port 9848 of the server as TCP")
 
 
-async def _open(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> "ByteStream":
+async def _open(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> ByteStream:
     with anyio.fail_after(timeout_seconds):
         if tls is not None and server.is_secure:
             return await anyio.connect_tcp(
@@ -384,7 +381,7 @@ async def _open(server: "ServerAddress", tls: "Tls | None", timeout_seconds: flo
         return await anyio.connect_tcp(server.host, server.grpc_port)
 
 
-async def _explain_first_bytes(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> str:
+async def _explain_first_bytes(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> str:
     """Return why the port does not speak HTTP/2; empty if it does."""
     async with await _open(server, tls, timeout_seconds) as stream:
         await stream.send(_PREFACE)
@@ -397,7 +394,7 @@ async def _explain_first_bytes(server: "ServerAddress", tls: "Tls | None", timeo
     return "" if first[3] == _SETTINGS_TYPE else "does not speak gRPC: correct the port, or forward TCP"
 
 
-async def _check_registration(server: "ServerAddress", stream: "ByteStream", timeout_seconds: float) -> Finding:
+async def _check_registration(server: ServerAddress, stream: ByteStream, timeout_seconds: float) -> Finding:
     connection = Connection(stream, f"{server.host}:{server.grpc_port}", lambda type, body: None)
     async with anyio.create_task_group() as tasks:
         tasks.start_soon(connection.run)

@@ -5,7 +5,7 @@ All errors are ``InvalidSettings``. Their messages name places, and never quote 
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
-from typing import Final, TypeAlias, get_args
+from typing import Final, get_args
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
@@ -18,7 +18,7 @@ from nacos_core.formats.documents import load_json, load_toml
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import Entry, read_entries
 
-Document: TypeAlias = list[Property]
+type Document = list[Property]
 
 FORMATS: Final[tuple[str, ...]] = get_args(Format)
 _PARSER_WORK: Final[dict[str, dict[str, float]]] = {

@@ -23,7 +23,7 @@ class Unreachable(ClientError):
     """Those errors, if all servers were tried over HTTP."""
 
     @classmethod
-    def _of_all(cls, reasons: Sequence[str]) -> "Unreachable":
+    def _of_all(cls, reasons: Sequence[str]) -> Unreachable:
         """Build the error for a request that has failed at each server."""
         error = cls(f"no server answers: {'; '.join(reasons)}")
         error._reasons = reasons
@@ -80,7 +80,7 @@ class NeedsPerson(ClientError):
 class PlanRefused(ClientError):
     """Nothing was applied, because ``plan`` has errors or was not confirmed."""
 
-    def __init__(self, message: str, plan: "Plan") -> None:
+    def __init__(self, message: str, plan: Plan) -> None:
         super().__init__(message)
         self.plan = plan
 
@@ -88,7 +88,7 @@ class PlanRefused(ClientError):
 class DrainUnconfirmed(OutcomeUnknown):
     """It is not known to be safe to stop a drained process. ``report`` names the subscribers in doubt."""
 
-    def __init__(self, report: "DrainReport") -> None:
+    def __init__(self, report: DrainReport) -> None:
         super().__init__("; ".join(report.problems))
         self.report = report
 

@@ -59,7 +59,7 @@ class LiveSettings[Value]:
 
     def __init__(
         self,
-        builder: "Builder[Value]",
+        builder: Builder[Value],
         *,
         group: str,
         on_change: Callable[[Value], object] | None,

@@ -144,7 +144,7 @@ class Login:
 class SavedLogin(Login):
     """The token of a context. Only a person can renew it."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         super().__init__(context.username, "")
         self._token = context.token
         self.remedy = f"`nacos-core login --context {context.name}` logs in again"
@@ -158,7 +158,7 @@ class SavedLogin(Login):
         return self._token
 
 
-def _read(server: ServerAddress, response: "Response") -> _LoggedIn:
+def _read(server: ServerAddress, response: Response) -> _LoggedIn:
     if response.status == 200:
         try:
             return msgspec.json.decode(response.body, type=_LoggedIn)

@@ -56,22 +56,22 @@ class Client:
     """The services of the namespace."""
     locks: LockClient
     """The locks of the cluster."""
-    keys: LazyPart["Keys"] = LazyPart("keys", "Keys")
-    values: LazyPart["Values"] = LazyPart("values", "Values")
-    gray: LazyPart["GrayReleases"] = LazyPart("gray", "GrayReleases")
-    ai: LazyPart["AiRegistry"] = LazyPart("ai", "AiRegistry")
-    changes: LazyPart["Changes"] = LazyPart("changes", "Changes")
-    namespaces: LazyPart["Namespaces"] = LazyPart("namespaces", "Namespaces")
-    users: LazyPart["Users"] = LazyPart("accounts", "Users")
-    roles: LazyPart["Roles"] = LazyPart("accounts", "Roles")
-    permissions: LazyPart["Permissions"] = LazyPart("accounts", "Permissions")
-    tokens: LazyPart["Tokens"] = LazyPart("accounts", "Tokens")
-    access: LazyPart["Access"] = LazyPart("access", "Access")
-    webhooks: LazyPart["Webhooks"] = LazyPart("webhooks", "Webhooks")
-    cluster: LazyPart["Cluster"] = LazyPart("cluster", "Cluster")
-    backups: LazyPart["Backups"] = LazyPart("backups", "Backups")
-    places: LazyPart["Places"] = LazyPart("places", "Places")
-    matches: LazyPart["Matches"] = LazyPart("matches", "Matches")
+    keys: LazyPart[Keys] = LazyPart("keys", "Keys")
+    values: LazyPart[Values] = LazyPart("values", "Values")
+    gray: LazyPart[GrayReleases] = LazyPart("gray", "GrayReleases")
+    ai: LazyPart[AiRegistry] = LazyPart("ai", "AiRegistry")
+    changes: LazyPart[Changes] = LazyPart("changes", "Changes")
+    namespaces: LazyPart[Namespaces] = LazyPart("namespaces", "Namespaces")
+    users: LazyPart[Users] = LazyPart("accounts", "Users")
+    roles: LazyPart[Roles] = LazyPart("accounts", "Roles")
+    permissions: LazyPart[Permissions] = LazyPart("accounts", "Permissions")
+    tokens: LazyPart[Tokens] = LazyPart("accounts", "Tokens")
+    access: LazyPart[Access] = LazyPart("access", "Access")
+    webhooks: LazyPart[Webhooks] = LazyPart("webhooks", "Webhooks")
+    cluster: LazyPart[Cluster] = LazyPart("cluster", "Cluster")
+    backups: LazyPart[Backups] = LazyPart("backups", "Backups")
+    places: LazyPart[Places] = LazyPart("places", "Places")
+    matches: LazyPart[Matches] = LazyPart("matches", "Matches")
 
     def __new__(cls, *arguments: object, **named: object) -> Self:
         if len(arguments) == 1 or "servers" in named or not (arguments or named):
@@ -248,7 +248,7 @@ class _TlsFiles(NamedTuple):
     cert_file: str | os.PathLike[str] | None
     key_file: str | os.PathLike[str] | None
 
-    def complete(self, saved: contexts.Context) -> "_TlsFiles":
+    def complete(self, saved: contexts.Context) -> _TlsFiles:
         """Add the files of the environment, or else of the context. A certificate and its key come from one place."""
         ca_file = self.ca_file or environment.read("CA_FILE") or saved.ca_file
         if self.cert_file is not None or self.key_file is not None:

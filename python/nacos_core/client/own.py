@@ -1,8 +1,8 @@
 """The client of nodes that run in this process. It takes nothing from the environment."""
 
+from annotationlib import Format, get_annotations
 from contextlib import AbstractAsyncContextManager
 from functools import partial
-from inspect import get_annotations
 
 from nacos_core import limits
 from nacos_core.client.administration.config import Configurations
@@ -51,7 +51,7 @@ def open_own(own: OwnServers, options: ClientOptions) -> AbstractAsyncContextMan
 def has_name(part: str, name: str) -> bool:
     """Return whether a part of the client has a public name; without a part, the client itself."""
     owner = {"config": Configurations, "naming": Services, "locks": LockClient}.get(part, Client)
-    return any(name in vars(each) or name in get_annotations(each) for each in owner.__mro__)
+    return any(name in vars(each) or name in get_annotations(each, format=Format.STRING) for each in owner.__mro__)
 
 
 def connect_own(own: OwnServers, options: ClientOptions) -> BlockingClient:

@@ -21,7 +21,7 @@ TLS_ALERT: Final = b"\x15\x03"
 PATH_REMEDY: Final = "if the server has a context path or is behind a proxy, add that path to its address (/: the root)"
 
 
-def explain(error: BaseException, tls: "Tls | None") -> str:
+def explain(error: BaseException, tls: Tls | None) -> str:
     """Return the reason for a failed connection, with its remedy if one is known."""
     reason = first_reason(error)
     if is_unknown_name(reason):
@@ -57,7 +57,7 @@ def is_unknown_name(reason: str) -> bool:
     return any(part in reason for part in parts)
 
 
-def explain_tls_error(reason: str, tls: "Tls | None") -> str:
+def explain_tls_error(reason: str, tls: Tls | None) -> str:
     """Return the cause of a failed handshake and its remedy, or "" if it is unknown."""
     if tls is None:
         return ""

@@ -63,7 +63,7 @@ class Reporter:
             self._has_work.set()
         self._start()
 
-    async def report_file(self, file: "FileState") -> None:
+    async def report_file(self, file: FileState) -> None:
         """Send the state of the file that this program keeps, now and after each new connection."""
         self._file = file
         self._has_work.set()

@@ -14,7 +14,7 @@ PATH: Final = "/nacos/v3/admin/ai/resources"
 PAGE_COUNT: Final = 500
 
 
-async def list_resources(admin: "AdminApi", namespace: str, kind: str = "", part: str = "") -> list[Any]:
+async def list_resources(admin: AdminApi, namespace: str, kind: str = "", part: str = "") -> list[Any]:
     """Return the resources that the user sees, without their versions. Raise ``NotFound`` if there is no registry."""
     query = {"namespaceId": namespace, "resourceType": kind, "name": part}
     pages = read_pages(lambda page: admin.request("GET", f"{PATH}/list", query | page), PAGE_COUNT)
@@ -24,7 +24,7 @@ async def list_resources(admin: "AdminApi", namespace: str, kind: str = "", part
 class RemoteResource:
     """One resource on a server. Methods raise as ``AdminApi.request``."""
 
-    def __init__(self, admin: "AdminApi", namespace: str, kind: str, name: str) -> None:
+    def __init__(self, admin: AdminApi, namespace: str, kind: str, name: str) -> None:
         self._admin, self._name = admin, name
         self._key = {"namespaceId": namespace, "resourceType": kind, "name": name}
         self.modes: dict[str, bool] = {}

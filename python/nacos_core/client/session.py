@@ -225,7 +225,7 @@ class Session:
         return self._current.number
 
     @property
-    def remote(self) -> "Remote":
+    def remote(self) -> Remote:
         """Return the HTTP API of the same servers, with the same login. Most applications never import it."""
         if self._is_closed:
             raise ClientClosed("this client is closed")

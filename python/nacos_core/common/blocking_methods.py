@@ -1,6 +1,7 @@
 """Turns the methods of an object that lives in an event loop into blocking methods for other threads."""
 
 from abc import ABC, abstractmethod
+from annotationlib import Format
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager, suppress
 from functools import wraps
@@ -175,7 +176,7 @@ def blocking_block[Target, **Parameters, Result](
             raise
         loop.wait_for(_leave(manager))
 
-    original = signature(method)
+    original = signature(method, annotation_format=Format.FORWARDREF)
     shown = AbstractContextManager[get_args(original.return_annotation)[0]]  # type: ignore[misc,valid-type]
     block.__signature__ = original.replace(return_annotation=shown)  # type: ignore[attr-defined]
     return block
@@ -206,7 +207,7 @@ def blocking_iterator[Target, **Parameters, State](
                 loop.wait_for(changes._end())
                 loop.wait_for(_leave(manager, failure))
 
-    original = signature(method)
+    original = signature(method, annotation_format=Format.FORWARDREF)
     (state,) = [each for values in get_args(original.return_annotation)[:1] for each in get_args(values)] or [Any]
     iterate.__signature__ = original.replace(  # type: ignore[attr-defined]
         return_annotation=AbstractContextManager[Changes[state]]  # type: ignore[valid-type]
@@ -219,7 +220,7 @@ def _in_place_of[Result](method: Callable[..., object]) -> Callable[[Callable[..
 
     A context manager sees its arguments only at ``with``. So a callback, which other clients take, would be ignored.
     """
-    expected = signature(method)
+    expected = signature(method, annotation_format=Format.FORWARDREF)
 
     def decorate(make_manager: Callable[..., Result]) -> Callable[..., Result]:
         @wraps(method)

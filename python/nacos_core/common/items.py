@@ -1,5 +1,6 @@
 """A list that is read from a server page by page, while a program iterates over it."""
 
+from annotationlib import Format
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from functools import wraps
@@ -57,7 +58,7 @@ def one_page[**Parameters, Item](
 
         return Items(read)
 
-    original = signature(method)
+    original = signature(method, annotation_format=Format.FORWARDREF)
     shown = Items[get_args(original.return_annotation)[0]]  # type: ignore[misc,valid-type]
     iterate.__signature__ = original.replace(return_annotation=shown)  # type: ignore[attr-defined]
     return iterate

@@ -4,11 +4,11 @@ This is not among the results, because every client imports it with ``Change``.
 """
 
 from collections.abc import Iterable
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 import msgspec
 
-Fate: TypeAlias = Literal[
+type Fate = Literal[
     "aborts",
     "finishes",
     "outdates",

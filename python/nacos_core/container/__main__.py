@@ -6,22 +6,19 @@ import signal
 import socket
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from nacos_core.cli import Companion
+from nacos_core.cli.catalog import TOOLS
 from nacos_core.container.volume import check_data_folder, check_replaces_database, find_data_of_nacos
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.logs import JsonLine
-from nacos_core.tools import TOOLS
-
-if TYPE_CHECKING:
-    from nacos_core.tools.cli import Companion
 
 
 def main(arguments: list[str]) -> int:
     """Run the container until it is stopped. Return the exit code of ``nacos-core``."""
     is_command = bool(arguments) and arguments[0] in TOOLS
     _exit_at_sigterm(128 + signal.SIGTERM if is_command else 0)
-    from nacos_core.tools import cli
+    from nacos_core import cli
 
     if is_command:
         return cli.main(arguments)
@@ -47,10 +44,10 @@ def _exit_at_sigterm(code: int) -> None:
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
 
 
-def _prepare(arguments: list[str]) -> "Companion | None":
+def _prepare(arguments: list[str]) -> Companion | None:
     """Set the variables of this server. Return the companion that a node in Kubernetes needs."""
+    from nacos_core.cli.shared.own_node import OwnNode
     from nacos_core.container.variables import find_homes, read_own, translate
-    from nacos_core.tools.shared.own_node import OwnNode
 
     data = Path(os.environ.setdefault("NACOS_CORE_DATA", "nacos-data"))
     if found := find_data_of_nacos(data):

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
@@ -11,7 +11,7 @@ from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import parse_properties
 from nacos_core.formats.tree import Tolerance
 
-Document: TypeAlias = dict[str, str]
+type Document = dict[str, str]
 """Values by the dotted names of their properties."""
 
 SUFFIXES: Final = (".properties", ".xml", ".yml", ".yaml")

@@ -8,9 +8,9 @@ import sys
 from contextlib import closing
 from typing import Final
 
+from nacos_core.cli.shared.own_node import OwnNode, load_saved
 from nacos_core.container.variables import find_port, read_own
 from nacos_core.errors import SettingsError
-from nacos_core.tools.shared.own_node import OwnNode, load_saved
 
 _PATH: Final = "/nacos/v3/admin/core/state/readiness"
 _TIMEOUT_SECONDS: Final = 4.0

@@ -19,13 +19,13 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.cli.backup.in_place import describe_old, write_folder
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.container.members import is_standby
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
-from nacos_core.tools.backup.in_place import describe_old, write_folder
 
 if TYPE_CHECKING:
     from nacos_core.node import Node
@@ -130,7 +130,7 @@ def _get(path: str) -> tuple[int, bytes]:
         connection.close()
 
 
-def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[str], None]) -> "Pod":
+def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[str], None]) -> Pod:
     """Set the variables that make this pod a member of its cluster.
 
     Raises:
@@ -180,7 +180,7 @@ def _is_member(data: Path) -> bool:
         return True
 
 
-def _reaches_all(node: "Node") -> bool:
+def _reaches_all(node: Node) -> bool:
     """Return whether a node is a member with connections to all others in its site."""
     configuration, cluster = node.raft.machine.state.configuration, node.cluster
     if configuration is None or cluster is None:
@@ -220,13 +220,13 @@ class Pod:
         """Why the last attempt to leave failed."""
         self._has_started = False
 
-    async def guide(self, node: "Node") -> None:
+    async def guide(self, node: Node) -> None:
         """Find the other pods, and notice a removal. A removed member gets no instances, so its start would not end."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._return_if_removed, node)
             await self._find_pods(node)
 
-    async def _find_pods(self, node: "Node") -> None:
+    async def _find_pods(self, node: Node) -> None:
         """Ask the API server for the addresses of the pods while a member is missing.
 
         If all pods have new addresses, no member knows any of them, and DNS caches may not either.
@@ -250,7 +250,7 @@ class Pod:
                 for pod, ip in pods:
                     node.cluster.suggest_address(f"{pod}.{self.domain}", ip)
 
-    async def accompany(self, node: "Node") -> None:
+    async def accompany(self, node: Node) -> None:
         """Announce the stop at SIGUSR1, which preStop sends.
 
         The gRPC clients stay until SIGTERM. Before that, the Service could lead them back to this pod.
@@ -261,7 +261,7 @@ class Pod:
                 node.standing.announce_stop()
                 await self._hand_over(node)
 
-    async def before_stop(self, node: "Node") -> None:
+    async def before_stop(self, node: Node) -> None:
         """Leave the cluster if the StatefulSet was scaled down."""
         try:
             found = await trio.to_thread.run_sync(load_stateful_set, self._namespace, self._stateful_set)
@@ -284,7 +284,7 @@ class Pod:
                 node.identity.node_id,
             )
 
-    async def _return_if_removed(self, node: "Node") -> None:
+    async def _return_if_removed(self, node: Node) -> None:
         """Mark the folder of a removed member. Restart one that was removed while it was down: it is wanted again."""
         was_member = False
         while not node.raft.machine.state.is_removed:
@@ -295,7 +295,7 @@ class Pod:
             _logger.warning("this pod was removed from its cluster while it was down: it restarts as a new member")
             signal.raise_signal(signal.SIGTERM)
 
-    async def _hand_over(self, node: "Node") -> None:
+    async def _hand_over(self, node: Node) -> None:
         if node.cluster is None or not node.raft.is_leader or node.raft.machine.is_alone:
             return
         try:
@@ -303,7 +303,7 @@ class Pod:
         except NacosCoreError as error:
             _logger.warning("cannot hand over the leadership: %s", error)
 
-    async def _leave(self, node: "Node", found: StatefulSet) -> None:
+    async def _leave(self, node: Node, found: StatefulSet) -> None:
         """Remove this member. The result of a change precedes its commit, so only the leader's notice is certain."""
         own_id, state = node.identity.node_id, node.raft.machine.state
         while node.cluster is not None and state.configuration is not None and not state.is_removed:

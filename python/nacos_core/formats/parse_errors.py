@@ -36,12 +36,12 @@ class Malformed(ValueError):
     """A content is not of its type. The message quotes nothing of it."""
 
     @classmethod
-    def at(cls, mark: "yaml.Mark | yaml._yaml.Mark", problem: str) -> "Malformed":
+    def at(cls, mark: yaml.Mark | yaml._yaml.Mark, problem: str) -> Malformed:
         """Return the error for a problem at a place in YAML."""
         return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}")
 
     @classmethod
-    def within(cls, text: str, at: int, problem: str) -> "Malformed":
+    def within(cls, text: str, at: int, problem: str) -> Malformed:
         """Return the error for a problem at a position of a text."""
         return cls(f"{problem}, at {describe_place(text[:at])}")
 
@@ -56,7 +56,7 @@ def _find_last_line(before: str) -> int:
     return 1 + before.count("\n") + before.count("\r") - before.count("\r\n")
 
 
-def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
+def explain_yaml(error: yaml.MarkedYAMLError) -> Malformed:
     """Return the replacement for an error of PyYAML's scanner or parser."""
     found = (text for start, text in _YAML_PROBLEMS.items() if (error.problem or "").startswith(start))
     problem = next(found, "unexpected text")
@@ -65,7 +65,7 @@ def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
     return Malformed(problem) if error.problem_mark is None else Malformed.at(error.problem_mark, problem)
 
 
-def explain_repeated(text: str, key: "Node", first: "Node") -> Malformed:
+def explain_repeated(text: str, key: Node, first: Node) -> Malformed:
     """Return the error for a key that its YAML mapping already has."""
     return Malformed.within(text, key.start, f"the key of line {_find_last_line(text[: first.start])} is repeated")
 

@@ -59,7 +59,7 @@ class Entry(NamedTuple):
         ends_with_escape = (len(trimmed) - len(trimmed.rstrip("\\"))) % 2 == 1
         return _unescape(self.written[: len(trimmed) + 1] if ends_with_escape else trimmed)
 
-    def expand(self) -> Iterator["Entry"]:
+    def expand(self) -> Iterator[Entry]:
         """Yield ``a[0]=x`` and ``a[1]=y`` for ``a[]=x,y``, and any other entry as it is. All keep its place."""
         if not self.name.endswith("[]"):
             yield self

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable, Sequence
 from enum import IntEnum
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 import msgspec
 
-Spend: TypeAlias = Callable[[int], None]
+type Spend = Callable[[int], None]
 """Pays for work before it is done, in steps of about a microsecond. It ends a reading by raising an error."""
 
 DEPTH_MAX: Final = 50
@@ -53,25 +53,25 @@ class Node(msgspec.Struct, eq=False):
     tag: str = ""
     """The tag that is written in YAML. ``yaml_types.type_of`` also knows the types of the other values."""
     has_anchor: bool = False
-    children: Sequence["Node"] = ()
+    children: Sequence[Node] = ()
     """A mapping has keys and values in turn."""
-    target: "Node | None" = None
+    target: Node | None = None
     """The node that an alias repeats."""
 
     @property
-    def pairs(self) -> list[tuple["Node", "Node"]]:
+    def pairs(self) -> list[tuple[Node, Node]]:
         """The keys of a mapping with their values."""
         if self.kind != "mapping":
             return []
         return list(zip(self.children[::2], self.children[1::2], strict=True))
 
     @property
-    def items(self) -> Sequence["Node"]:
+    def items(self) -> Sequence[Node]:
         """The items of a list."""
         return self.children if self.kind == "list" else ()
 
     @property
-    def original(self) -> "Node":
+    def original(self) -> Node:
         """The target of an alias, or else the node itself. A visit of each original bounds the work for aliases."""
         return self.target or self
 

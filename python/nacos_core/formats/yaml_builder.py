@@ -5,14 +5,14 @@ Nodes import this module at their start, but PyYAML only when they first mask YA
 
 import re
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, explain_yaml
 from nacos_core.formats.tree import Node, Spend, Tolerance
 
-Parser: TypeAlias = Callable[[str, Spend], Iterator[Any]]
+type Parser = Callable[[str, Spend], Iterator[Any]]
 """Returns the events of a text. They raise ``yaml.YAMLError`` or ``Malformed``."""
 
 VALUES_COUNT_MAX: Final = 1_000_000

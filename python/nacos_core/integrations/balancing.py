@@ -88,7 +88,7 @@ class Balancer:
                     self._rng.seed()  # or all workers would choose the same instances
                     self._process_id = os.getpid()
 
-    def start_call(self, scheme: str, host: str, port: int | None, method: str, *, can_resend: bool) -> "Call | None":
+    def start_call(self, scheme: str, host: str, port: int | None, method: str, *, can_resend: bool) -> Call | None:
         """Return a call of the service that a host names; None if the host is an address.
 
         Raises:

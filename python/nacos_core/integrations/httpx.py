@@ -26,7 +26,7 @@ except ModuleNotFoundError:  # only httpx2 is a dependency of this package
     if not TYPE_CHECKING:
         httpx = httpx2
 
-Library: TypeAlias = Any
+type Library = Any
 """One of the two modules."""
 Request: TypeAlias = httpx.Request | httpx2.Request
 Response: TypeAlias = httpx.Response | httpx2.Response

@@ -5,7 +5,7 @@ import threading
 from collections.abc import Callable, Collection, Sequence
 from contextvars import ContextVar
 from copy import deepcopy
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
@@ -18,7 +18,7 @@ from nacos_core.client.model import Format
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 
-Document: TypeAlias = dict[str, Any]
+type Document = dict[str, Any]
 
 
 class _Checked(NamedTuple):

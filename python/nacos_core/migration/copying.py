@@ -1,7 +1,7 @@
 """Copies configurations: compares both sides with the last run, and writes only the changes of the source."""
 
-from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -34,9 +34,6 @@ from nacos_core.migration.resource_keys import (
 from nacos_core.migration.resources import has_mcp_lifecycle, normalize_list
 from nacos_core.migration.source import RunningServer, Source, hidden_attributes
 from nacos_core.migration.state import Base, State
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
 
 BATCH_COUNT: Final = 200
 """Configurations whose contents are in memory at a time. Their ids fit into one URL."""
@@ -85,7 +82,7 @@ class ConfigCopier:
         state: State,
         report: Report,
         options: Options,
-        progress: "Callable[[int], None]" = lambda count: None,
+        progress: Callable[[int], None] = lambda count: None,
         ledger: Ledger | None = None,
     ) -> None:
         self._ledger = ledger
@@ -179,7 +176,7 @@ class ConfigCopier:
 
         await run_all(copy, range(0, len(keys), BATCH_COUNT), _BATCHES_AT_ONCE_COUNT)
 
-    async def rewrite(self, namespace: str, keys: Iterable[Key], change: "Callable[[], Awaitable[object]]") -> None:
+    async def rewrite(self, namespace: str, keys: Iterable[Key], change: Callable[[], Awaitable[object]]) -> None:
         """Make a change in which the target rewrites copied configurations. Later runs do not take it for an edit."""
 
         async def read_digests(keys: Iterable[Key]) -> dict[Key, str]:

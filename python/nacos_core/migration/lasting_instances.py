@@ -13,7 +13,7 @@ from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
-Listing: TypeAlias = dict[Item, Instance]
+type Listing = dict[Item, Instance]
 """The instances of a server that have no mark."""
 Notify: TypeAlias = Callable[[Item, Instance, bool, str], None]
 """Takes an instance, whether it is registered or removed, and the reason if that is refused."""

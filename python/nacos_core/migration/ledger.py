@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Awaitable, Callable
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import anyio
 
@@ -14,7 +14,7 @@ from nacos_core.migration.report import Report
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
-LedgerWrite: TypeAlias = Callable[[], Awaitable[object]]
+type LedgerWrite = Callable[[], Awaitable[object]]
 
 CHANGED_HERE: Final = "it was changed on the target since the last run (--overwrite replaces it)"
 REMOVED_HERE: Final = "it was removed on the target since the last run (--overwrite creates it again)"

@@ -3,12 +3,12 @@
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.default_namespace import SERVED_CONFLICT
 from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, Item, Namespace, Quota, Remark
-from nacos_core.client.any_server.server import run_all
+from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.common.optional_core import find_key_error
@@ -16,15 +16,11 @@ from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.ledger import Ledger, Options
 from nacos_core.migration.removals import Remover
+from nacos_core.migration.report import Report
 from nacos_core.migration.resource_copying import ResourceCopier
 from nacos_core.migration.service_copying import ServiceCopier
-from nacos_core.migration.source import RunningServer
-
-if TYPE_CHECKING:
-    from nacos_core.client.any_server.server import AnyServer
-    from nacos_core.migration.report import Report
-    from nacos_core.migration.source import Source
-    from nacos_core.migration.state import State
+from nacos_core.migration.source import RunningServer, Source
+from nacos_core.migration.state import State
 
 _UNLISTED_NOTE: Final = (
     "a namespace that was never created and has no configuration cannot be found: copy it with --namespace ID"
@@ -42,10 +38,10 @@ class Migration:
 
     def __init__(
         self,
-        source: "Source",
-        target: "AnyServer",
-        state: "State",
-        report: "Report",
+        source: Source,
+        target: AnyServer,
+        state: State,
+        report: Report,
         options: Options,
         *,
         random_bytes: Callable[[int], bytes],
@@ -124,7 +120,7 @@ class Migration:
             return True
         return any(not isinstance(each, Remark) for each in await self._source.resources(namespace))
 
-    async def _find_unlisted(self, server: "AnyServer", listed: set[str]) -> set[str]:
+    async def _find_unlisted(self, server: AnyServer, listed: set[str]) -> set[str]:
         self._report.note(_UNLISTED_NOTE)
         try:
             return await server.list_used_namespaces() - listed

@@ -7,7 +7,7 @@ added here. The configurations in which Nacos stores everything else are not cop
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from nacos_core.client.any_server.model import Item, Key, Remark, digest_of
 from nacos_core.client.any_server.server import AnyServer, run_all
@@ -48,7 +48,7 @@ _NOTES: Final = {
 }
 
 
-_Change: TypeAlias = Callable[[], Awaitable[object]]
+type _Change = Callable[[], Awaitable[object]]
 
 
 class ResourceCopier:
@@ -129,7 +129,7 @@ class ResourceCopier:
                 return True
         return False
 
-    async def _copy(self, namespace: str, copy: "_Copy") -> None:
+    async def _copy(self, namespace: str, copy: _Copy) -> None:
         result = "refused"
         try:
             if not copy.problems:
@@ -139,7 +139,7 @@ class ResourceCopier:
         name = f"{namespace}/{copy.resource.kind}/{copy.resource.name}"
         self._report.add(KIND, "refused" if copy.problems else result, name, "; ".join(copy.problems))
 
-    async def _apply(self, namespace: str, copy: "_Copy") -> str:
+    async def _apply(self, namespace: str, copy: _Copy) -> str:
         """Copy a resource if it differs and the target is as the last run left it. Return the result for the report."""
         before, options = copy.before, self._options
         item, *versions = _items_of(namespace, copy.resource)
@@ -157,7 +157,7 @@ class ResourceCopier:
             self._remember(item, kept, result, digest_resource(after))
         return result
 
-    async def _write(self, item: Item, copy: "_Copy", base: Base | None) -> None:
+    async def _write(self, item: Item, copy: _Copy, base: Base | None) -> None:
         # This takes many requests. If the run ends in between, the next one must not take its work for an edit.
         self._state.put(item, Base.of_copy("", _UNFINISHED, base))
         keys: set[Key] = copy.resource.storage() if copy.resource.is_served else set()

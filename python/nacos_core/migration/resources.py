@@ -4,7 +4,7 @@ import hashlib
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
@@ -82,7 +82,7 @@ class Resource(msgspec.Struct):
         return keys | {(VERSIONS_GROUP, versions_data_id(self.server_id))}
 
 
-Found: TypeAlias = list[Resource | Remark]
+type Found = list[Resource | Remark]
 
 
 def mcp_keys(server_id: str, version: str) -> dict[str, Key]:

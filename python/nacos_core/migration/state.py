@@ -51,12 +51,12 @@ class Base(NamedTuple):
     """One side lacks it, but that did not prove a removal."""
 
     @classmethod
-    def of_copy(cls, source_digest: str, target_digest: str, replaced: "Base | None", source_stamp: str = "") -> Self:
+    def of_copy(cls, source_digest: str, target_digest: str, replaced: Base | None, source_stamp: str = "") -> Self:
         """Return the entry after a write to the target. A change does not turn an original into a copy."""
         return cls(source_digest, target_digest, source_stamp, copy=(replaced and replaced.copy) or "target")
 
     @classmethod
-    def of_equal(cls, source_digest: str, target_digest: str, before: "Base | None", *stamps: str) -> Self:
+    def of_equal(cls, source_digest: str, target_digest: str, before: Base | None, *stamps: str) -> Self:
         """Return the entry of an equal object. A marked copy that has lost its mark was replaced by an original."""
         is_kept = before is not None and MARKED not in (before.source_stamp, before.target_stamp)
         source_stamp, target_stamp = stamps or ("", "")
@@ -179,7 +179,7 @@ class State:
         """Remember that all possible copies of a kind have entries."""
         self.set(_RUNS, {(kind, each): Base("", "") for each in namespaces})
 
-    def reversed(self) -> "State":
+    def reversed(self) -> State:
         """Return the same state for the opposite direction."""
         other = copy(self)
         other._is_reversed, other._has_ids = not self._is_reversed, self._has_ids[::-1]

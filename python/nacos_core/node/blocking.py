@@ -1,6 +1,7 @@
 """Nodes and clusters for programs without an event loop. They can do all that the asynchronous ones can."""
 
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from nacos_core.common.blocking_methods import Part, blocking, calling
 from nacos_core.node.background import Background
@@ -8,11 +9,7 @@ from nacos_core.node.blocking_parts import ServerConfig, ServerLocks, ServerNami
 from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.embedded_cluster import EmbeddedCluster, Member
 from nacos_core.node.node import Node
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from nacos_core.settings import Settings
+from nacos_core.settings import Settings
 
 
 class BlockingNode(WithBlockingClient, Part[Node]):

@@ -1,5 +1,6 @@
 """The methods of ``node.config``, ``node.naming`` and ``node.locks`` for other threads: they block."""
 
+from annotationlib import Format
 from collections.abc import Callable
 from functools import cache
 from inspect import signature
@@ -32,7 +33,7 @@ class _Part[Target](Part[Target], PointsToClient):
 
 @cache
 def _has_namespace(method: Callable[..., object]) -> bool:
-    return "namespace" in signature(method).parameters
+    return "namespace" in signature(method, annotation_format=Format.FORWARDREF).parameters
 
 
 class ServerConfig(_Part[ConfigService]):

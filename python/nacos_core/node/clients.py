@@ -5,11 +5,9 @@ from collections.abc import Iterable
 from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, Final, Unpack
 
+import nacos_core
 from nacos_core.common.own_servers import ClientOptions, OwnServers
 from nacos_core.settings import Settings
-
-if TYPE_CHECKING:
-    import nacos_core
 
 _LOOPBACK: Final = {"0.0.0.0": "127.0.0.1", "::": "::1"}
 
@@ -48,7 +46,7 @@ class WithClient(PointsToClient, ABC):
     def _describe(self) -> OwnServers:
         """Return how a client reaches them."""
 
-    def client(self, **options: Unpack[ClientOptions]) -> AbstractAsyncContextManager["nacos_core.Client"]:
+    def client(self, **options: Unpack[ClientOptions]) -> AbstractAsyncContextManager[nacos_core.Client]:
         """Open the same client as ``open_client`` does, by default as the administrator."""
         from nacos_core.client.own import open_own
 
@@ -61,7 +59,7 @@ class WithBlockingClient(PointsToClient):
     def __init__(self, nodes: WithClient, namespace: str = "") -> None:
         self._own, self._namespace = nodes._describe(), namespace
 
-    def client(self, **options: Unpack[ClientOptions]) -> "nacos_core.BlockingClient":
+    def client(self, **options: Unpack[ClientOptions]) -> nacos_core.BlockingClient:
         """Open the same client as ``connect`` does, by default as the administrator."""
         from nacos_core.client.own import connect_own
 

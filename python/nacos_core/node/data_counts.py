@@ -1,21 +1,17 @@
 """Counts the data that users have stored in a node."""
 
-from typing import TYPE_CHECKING
-
 from nacos_core.consensus.membership.data_summary import LAST_DATE_MS, DataSummary
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.state import Resources
+from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.namespaces.state import Namespaces
-from nacos_core.features.review.state import Reviews
 from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks.state import Webhooks
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
+from nacos_core.server.context import Context
 
 
-def summarize_data(context: "Context") -> DataSummary:
+def summarize_data(context: Context) -> DataSummary:
     """Count the user data of the applied state, without locks and ephemeral instances: clients renew those."""
     state, counts = context.state, context.hub.counts()
     accounts = state[Accounts]

@@ -1,14 +1,12 @@
 """Connects the parts of the server with the features that declare an interest in them."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from nacos_core.node.runtime import Traffic
-    from nacos_core.server.context import Context
-    from nacos_core.server.feature import Feature, Host
-    from nacos_core.server.push.long_poll import WaitingRequest
-    from nacos_core.server.writes import Step
+from nacos_core.node.runtime import Traffic
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.push.long_poll import WaitingRequest
+from nacos_core.server.writes import Step
 
 
 def create_one[Argument, Part](
@@ -21,7 +19,7 @@ def create_one[Argument, Part](
     return factories[0](argument) if factories else None
 
 
-def open_features(host: "Host", traffic: "Traffic | None", own_steps: "Sequence[Step]") -> None:
+def open_features(host: Host, traffic: Traffic | None, own_steps: Sequence[Step]) -> None:
     """Let the features create their objects, and put their steps and those of the node on the way to the log."""
     for feature in host.features:
         if feature.open is not None:
@@ -39,7 +37,7 @@ class Hooks:
         find_context: the parts that call the hooks are created before the context.
     """
 
-    def __init__(self, features: "Sequence[Feature]", find_context: "Callable[[], Context]") -> None:
+    def __init__(self, features: Sequence[Feature], find_context: Callable[[], Context]) -> None:
         self._features = features
         self._find_context = find_context
         self._on_broken_poll = [each.on_broken_poll for each in features if each.on_broken_poll is not None]
@@ -61,7 +59,7 @@ class Hooks:
             if feature.on_redirect is not None:
                 feature.on_redirect(self._find_context(), connection)
 
-    def on_broken_poll(self, request: "WaitingRequest") -> None:
+    def on_broken_poll(self, request: WaitingRequest) -> None:
         """See ``Feature.on_broken_poll``."""
         for notify in self._on_broken_poll:
             notify(self._find_context(), request)

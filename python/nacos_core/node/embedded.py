@@ -3,10 +3,11 @@
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from math import isfinite
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
+from nacos_core._core import ConfigView
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.tags import join_tags
@@ -24,15 +25,11 @@ from nacos_core.domain.naming.model import (
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.locks import rules
-from nacos_core.features.locks.state import Locks
+from nacos_core.features.locks.state import Lock, Locks
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.node.clients import PointsToClient
 from nacos_core.node.visits import Visited, awaited, called, watched
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
-    from nacos_core.features.locks.state import Lock
-    from nacos_core.server.feature import Host
+from nacos_core.server.feature import Host
 
 _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
@@ -43,7 +40,7 @@ class Naming(Visited, PointsToClient):
 
     _part = "naming"
 
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         super().__init__()
         self._hub = host.hub
         self._proposer = host.context.writes.proposer("embedded")
@@ -200,7 +197,7 @@ class ConfigService(Visited, PointsToClient):
 
     _part = "config"
 
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         super().__init__()
         self._hub = host.hub
         self._proposer = host.context.writes.proposer("embedded")
@@ -272,9 +269,7 @@ class ConfigService(Visited, PointsToClient):
         return bool(await self._proposer.apply(self._commands.build_remove(namespace, group, data_id)))
 
     @called
-    def get(
-        self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
-    ) -> "ConfigView | None":
+    def get(self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE) -> ConfigView | None:
         """Return the current configuration as this node knows it, or None.
 
         It has the same attributes as the configurations that clients return. A template has its values filled in.
@@ -284,7 +279,7 @@ class ConfigService(Visited, PointsToClient):
     @awaited
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
-    ) -> "ConfigView | None":
+    ) -> ConfigView | None:
         """Return the current configuration. It includes all writes that any node acknowledged before this call.
 
         Raises:
@@ -297,7 +292,7 @@ class ConfigService(Visited, PointsToClient):
     @asynccontextmanager
     async def listen(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
-    ) -> AsyncIterator["LatestValue[ConfigView | None]"]:
+    ) -> AsyncIterator[LatestValue[ConfigView | None]]:
         """Iterate over the current configuration, and again after each change. None means that it does not exist.
 
         A slow consumer skips intermediate values, but always gets the latest one.
@@ -316,7 +311,7 @@ class LockService(Visited, PointsToClient):
 
     _part = "locks"
 
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         super().__init__()
         self._locks = host.state[Locks]
         self._proposer = host.context.writes.proposer("embedded")
@@ -357,6 +352,6 @@ class LockService(Visited, PointsToClient):
         return bool(await self._proposer.apply(rules.release(key, rules.MUTEX, token or 0)))
 
     @called
-    def holder(self, key: str) -> "Lock | None":
+    def holder(self, key: str) -> Lock | None:
         """Return the current lock as this node knows it, or None if it is free or has expired."""
         return self._locks.holder(key, self._wall_clock())

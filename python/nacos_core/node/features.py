@@ -10,23 +10,24 @@ from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
 from nacos_core.features.backup import feature as backup
-from nacos_core.features.change_store import feature as change_store
-from nacos_core.features.changes import feature as changes
-from nacos_core.features.clocks import feature as clocks
+from nacos_core.features.changes.list import feature as changes
+from nacos_core.features.changes.review import feature as review
+from nacos_core.features.changes.rollouts import feature as rollouts
+from nacos_core.features.changes.store import feature as change_store
+from nacos_core.features.cluster.clocks import feature as clocks
+from nacos_core.features.cluster.members import feature as members
+from nacos_core.features.cluster.memory import feature as memory
+from nacos_core.features.cluster.replicas import feature as replicas
+from nacos_core.features.cluster.sites import feature as sites
+from nacos_core.features.cluster.unmerged import feature as unmerged
 from nacos_core.features.config import feature as config
 from nacos_core.features.console import feature as console
 from nacos_core.features.dns import feature as dns
 from nacos_core.features.encryption import feature as encryption
 from nacos_core.features.keys import feature as keys
 from nacos_core.features.locks import feature as locks
-from nacos_core.features.members import feature as members
-from nacos_core.features.memory import feature as memory
 from nacos_core.features.namespaces import feature as namespaces
 from nacos_core.features.naming import feature as naming
-from nacos_core.features.replicas import feature as replicas
-from nacos_core.features.review import feature as review
-from nacos_core.features.rollouts import feature as rollouts
-from nacos_core.features.sites import feature as sites
 from nacos_core.features.telemetry import feature as telemetry
 from nacos_core.features.values import feature as values
 from nacos_core.features.webhooks import feature as webhooks
@@ -58,6 +59,7 @@ FEATURES: Final = (
     webhooks.FEATURE,
     encryption.FEATURE,
     backup.FEATURE,
+    unmerged.FEATURE,
     dns.FEATURE,
     accounts.FEATURE,
     access.FEATURE,

@@ -1,31 +1,25 @@
 """The first start of a node, and whether the identity in a data folder fits its log."""
 
-from typing import TYPE_CHECKING
-
-from nacos_core.consensus.membership.settings import check_common_password
+from nacos_core._core import Log
+from nacos_core.consensus.membership.settings import ClusterSettings, check_common_password
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import bootstrap
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.replication.versions import VERSION
-from nacos_core.system.identity import IDENTITY_FILE, remember
-
-if TYPE_CHECKING:
-    from nacos_core._core import Log
-    from nacos_core.consensus.membership.settings import ClusterSettings
-    from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.settings import Settings
-    from nacos_core.system.identity import Identity
-    from nacos_core.system.services import RandomBytes
-    from nacos_core.system.storage import Storage
+from nacos_core.settings import Settings
+from nacos_core.system.identity import IDENTITY_FILE, Identity, remember
+from nacos_core.system.services import RandomBytes
+from nacos_core.system.storage import Storage
 
 
 def found_cluster(
-    log: "Log",
-    identity: "Identity",
+    log: Log,
+    identity: Identity,
     address: str,
-    settings: "Settings",
-    cluster: "ClusterSettings | None",
-    random_bytes: "RandomBytes",
+    settings: Settings,
+    cluster: ClusterSettings | None,
+    random_bytes: RandomBytes,
 ) -> None:
     """Write the first configuration into a log without entries, unless the cluster is formed with other nodes.
 
@@ -45,7 +39,7 @@ def found_cluster(
     bootstrap(log, Configuration.make(random_bytes(8).hex(), [member], VERSION))
 
 
-def check_single_node_id(storage: "Storage", identity: "Identity", configuration: Configuration | None) -> None:
+def check_single_node_id(storage: Storage, identity: Identity, configuration: Configuration | None) -> None:
     """Raise StartError if the log of a single node does not know its id. The node would never lead."""
     if configuration is not None and configuration.find(identity.node_id) is None:
         (own_id,) = configuration.node_ids
@@ -55,9 +49,7 @@ def check_single_node_id(storage: "Storage", identity: "Identity", configuration
         )
 
 
-def check_member_id(
-    storage: "Storage", identity: "Identity", address: str, configuration: Configuration | None
-) -> None:
+def check_member_id(storage: Storage, identity: Identity, address: str, configuration: Configuration | None) -> None:
     """Raise FolderDamaged if the identity is that of a member which this one has replaced. It would never get ready."""
     if configuration is None or not identity.has_joined or configuration.find(identity.node_id) is not None:
         return
@@ -67,7 +59,7 @@ def check_member_id(
         )
 
 
-def check_site(identity: "Identity", cluster: "ClusterSettings", configuration: Configuration | None) -> None:
+def check_site(identity: Identity, cluster: ClusterSettings, configuration: Configuration | None) -> None:
     """Raise StartError if the settings would move a member into another site. Its log decides the site."""
     if configuration is None or not cluster.site or configuration.find(identity.node_id) is None:
         return
@@ -78,7 +70,7 @@ def check_site(identity: "Identity", cluster: "ClusterSettings", configuration: 
         raise StartError(f"this node is a member with a vote, and --standby is for new members. {remedy}")
 
 
-def check_incarnation(storage: "Storage", identity: "Identity", replica: "Replica") -> None:
+def check_incarnation(storage: Storage, identity: Identity, replica: Replica) -> None:
     """Refuse a start whose number the applied log has already seen, because its writes would count as duplicates.
 
     Raises:

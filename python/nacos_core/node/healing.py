@@ -8,7 +8,7 @@ empty node. Until then its folder stays as it is, because it may be the best one
 import logging
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
@@ -20,13 +20,11 @@ from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.salvage import keep_unmerged
 from nacos_core.replication.stream import Stream
+from nacos_core.settings import Settings
 from nacos_core.system.damage import DAMAGED_FOLDER, note_damage, set_aside
 from nacos_core.system.identity import NODE_ID_BYTES, Identity, load_identity, read_identity, remember
 from nacos_core.system.storage import DescriptorSync, LogSync, MemoryFiles, Storage, lock_log
 from nacos_core.system.troubles import Trouble
-
-if TYPE_CHECKING:
-    from nacos_core.settings import Settings
 
 _logger = logging.getLogger(__name__)
 
@@ -99,7 +97,7 @@ def open_identity(storage: Storage, log: Log, cluster: ClusterSettings | None, r
     return load_identity(storage, runtime.random_bytes, is_log_empty=False, wall_ms=now_ms + _INCARNATION_LEAD_MS)
 
 
-def judge_damage(error: LogCorrupt | FolderDamaged, storage: Storage, settings: "Settings") -> Damage:
+def judge_damage(error: LogCorrupt | FolderDamaged, storage: Storage, settings: Settings) -> Damage:
     """Return the damage of a member that may heal itself. Otherwise raise the error again, with its remedy."""
     known, cluster, folder = _read_intact_identity(storage), cluster_settings(settings), storage.place
     peers = known.peers if known is not None else error.peers if isinstance(error, FolderDamaged) else ()

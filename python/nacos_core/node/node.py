@@ -13,6 +13,7 @@ import trio
 from nacos_core import _core, limits
 from nacos_core._core import LogFull
 from nacos_core.common.own_servers import EMBEDDED_NODES, OwnServers
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StoreDamaged
 from nacos_core.node import healing, operations
@@ -26,19 +27,18 @@ from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership, withdraw_own_clients
 from nacos_core.node.visits import Visited, awaited
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.results.cluster import EncryptionStatus
 from nacos_core.server.connections.budgets import log_excesses
 from nacos_core.server.connections.detection import run_detection
 from nacos_core.server.connections.pump import run_pump
 from nacos_core.server.push.driver import Pushes
-from nacos_core.server.standing.advice import name_promotion
-from nacos_core.server.standing.driver import MemberHealth
+from nacos_core.server.readiness.advice import name_promotion
+from nacos_core.server.readiness.driver import MemberHealth
 from nacos_core.settings import Settings
 from nacos_core.system.storage import Folder
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
-    from nacos_core.consensus.raft.configuration import Configuration
-    from nacos_core.results.cluster import EncryptionStatus
 
 CLOSE_SECONDS: Final = 0.8
 """Keeps the total time of a clean stop below 1 s."""
@@ -127,7 +127,7 @@ class Node(NodeParts, Visited, WithClient):
         self._hooks.abandon()
 
     @property
-    def cluster(self) -> "ClusterDriver | None":
+    def cluster(self) -> ClusterDriver | None:
         """Return the cluster membership of this node, or None for a single node without a port for peers."""
         return self._cluster
 
@@ -147,7 +147,7 @@ class Node(NodeParts, Visited, WithClient):
         return self._standing.is_serving and self._hub.damage is None
 
     @awaited
-    async def encryption_status(self) -> "EncryptionStatus":
+    async def encryption_status(self) -> EncryptionStatus:
         """Return the keys of this node, and whether plain text or an old key is left in its files."""
         return await operations.find_encryption_status(self._context)
 
@@ -184,7 +184,7 @@ class Node(NodeParts, Visited, WithClient):
     def _describe(self) -> OwnServers:
         return describe_own(self.settings, [self.http_port], self.generated_password)
 
-    async def _start(self, announce: Callable[["Node"], None]) -> None:
+    async def _start(self, announce: Callable[[Node], None]) -> None:
         announce(self)
         self._remember_cluster()
         self._start_consensus()
@@ -260,7 +260,7 @@ class Node(NodeParts, Visited, WithClient):
             ),
         )
 
-    async def _wait_for_majority(self, damage: healing.Damage) -> "tuple[Configuration, tuple[str, ...]]":
+    async def _wait_for_majority(self, damage: healing.Damage) -> tuple[Configuration, tuple[str, ...]]:
         """Stand in for a damaged member, in place of ``_start``. Return its cluster and peers once it may heal."""
         assert self._cluster is not None, "only a member heals"
         assert self._peer_listener is not None, "only a member heals"

@@ -14,6 +14,7 @@ from nacos_core import _core
 from nacos_core.consensus.distro.driver import DistroDriver, make_driver, make_lone_driver
 from nacos_core.consensus.membership.settings import check_single_node_log, cluster_settings, raft_timing
 from nacos_core.consensus.membership.view import ClusterView
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.sites.placement import Placement
@@ -39,11 +40,11 @@ from nacos_core.server.dispatcher import Dispatcher
 from nacos_core.server.feature import Basis, Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
+from nacos_core.server.readiness.advice import AdvisingConsensus
+from nacos_core.server.readiness.driver import MemberHealth
+from nacos_core.server.readiness.pauses import Pauses
 from nacos_core.server.routes import Routes
 from nacos_core.server.samples import Samples
-from nacos_core.server.standing.advice import AdvisingConsensus
-from nacos_core.server.standing.driver import MemberHealth
-from nacos_core.server.standing.pauses import Pauses
 from nacos_core.server.writes import Writes
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
@@ -61,7 +62,6 @@ if TYPE_CHECKING:
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.network import Listener
-    from nacos_core.consensus.raft.configuration import Configuration
 
 _logger = logging.getLogger("nacos_core")
 
@@ -323,7 +323,7 @@ class NodeParts:
 
     # --- single parts ---------------------------------------------------------------------------------------------
 
-    def _make_cluster(self, resources: ExitStack) -> "tuple[ClusterDriver | None, Listener | None]":
+    def _make_cluster(self, resources: ExitStack) -> tuple[ClusterDriver | None, Listener | None]:
         settings = self._cluster_settings
         if settings is None:
             return None, None
@@ -358,7 +358,7 @@ class NodeParts:
             supervisor=self._supervisor,
         )
 
-    def _make_forwarding(self) -> "Forwarding | None":
+    def _make_forwarding(self) -> Forwarding | None:
         if self._cluster is None:
             return None
         from nacos_core.consensus.distro.forwarding import Forward

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, nullcontext
-from typing import Final, TypeAlias
+from typing import Final
 
 import trio
 
@@ -19,7 +19,7 @@ from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.storage import lock_log, open_folder
 from nacos_core.system.supervision import only_error
 
-Watch: TypeAlias = Callable[[Node], AbstractContextManager[object]]
+type Watch = Callable[[Node], AbstractContextManager[object]]
 
 STOP_SECONDS: Final = 12.0
 """Limit for the orderly stop of an embedded node. Each of its steps has a limit too, and together they are shorter."""
@@ -60,10 +60,10 @@ async def embed_node(settings: Settings, runtime: Runtime, watch: Watch) -> Asyn
 async def run_node(
     settings: Settings,
     *,
-    announce: Callable[["Node"], None] = lambda node: None,
+    announce: Callable[[Node], None] = lambda node: None,
     runtime: Runtime | None = None,
     watch: Watch = nullcontext,
-) -> AsyncIterator["Node"]:
+) -> AsyncIterator[Node]:
     """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready.
 
     ``watch`` surrounds the waits of the start.

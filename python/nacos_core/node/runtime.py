@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 import msgspec
 import trio
 
+from nacos_core.consensus.raft.interfaces import StateMachine
 from nacos_core.errors import NacosCoreError
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.proposals import Confirm
@@ -15,12 +16,11 @@ from nacos_core.server.writes import Step
 from nacos_core.system import damage
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
+from nacos_core.system.storage import Storage
 from nacos_core.system.uptime import Uptime
 
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Network
-    from nacos_core.consensus.raft.interfaces import StateMachine
-    from nacos_core.system.storage import Storage
 
 
 class Traffic(Protocol):
@@ -42,11 +42,11 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     The defaults use a folder, TCP, the system clocks, ``os.urandom`` and worker threads.
     """
 
-    storage: "Storage | None" = None
+    storage: Storage | None = None
     """None: the folder from the settings."""
-    set_aside: "Callable[[Storage], None]" = damage.set_aside
+    set_aside: Callable[[Storage], None] = damage.set_aside
     """Removes the log from the storage of a member that heals itself."""
-    network: "Network | None" = None
+    network: Network | None = None
     """Connects this node with its peers; None: TCP."""
     wall_clock: WallClock = system_wall_clock
     steady_seconds: Callable[[], float] = trio.current_time
@@ -71,7 +71,7 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     features: tuple[Feature, ...] = FEATURES
     is_strict: bool = False
     """End the node on unexpected errors instead of logging them, so that simulations detect them."""
-    shown: "Callable[[StateMachine], StateMachine]" = lambda state_machine: state_machine
+    shown: Callable[[StateMachine], StateMachine] = lambda state_machine: state_machine
     """May wrap the state machine to observe the applied commands."""
 
     def find_steady_seconds(self) -> Callable[[], float]:

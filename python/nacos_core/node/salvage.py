@@ -8,9 +8,9 @@ from nacos_core._core import Hub, Log, LogError
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.backup.unmerged_files import Report, UnmergedFiles
-from nacos_core.features.backup.unmerged_list import DAMAGED, UnmergedList
-from nacos_core.features.backup.unmerged_search import Search
+from nacos_core.features.cluster.unmerged.files import Report, UnmergedFiles
+from nacos_core.features.cluster.unmerged.lists import DAMAGED, UnmergedList
+from nacos_core.features.cluster.unmerged.search import Search
 from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.state_machine import StateMachine

@@ -3,18 +3,16 @@
 import logging
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core._core import LogCorrupt, LogError, LogFailed
 from nacos_core.errors import FolderDamaged, NacosCoreError
+from nacos_core.server.feature import Host
 from nacos_core.system.damage import REMEMBERED_MS, drop_copy, load_damage_times, note_damage
 from nacos_core.system.identity import IDENTITY_FILE, read_identity
 from nacos_core.system.troubles import Trouble
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
 
 _logger = logging.getLogger(__name__)
 
@@ -38,7 +36,7 @@ FOLDER_UNMENDED: Final = Trouble(
 class Scrubber:
     """Checks and mends the folder of a node. ``store_identity`` writes the node's identity from memory."""
 
-    def __init__(self, host: "Host", store_identity: Callable[[], None]) -> None:
+    def __init__(self, host: Host, store_identity: Callable[[], None]) -> None:
         self._host = host
         self._log = host.raft.log
         self._store_identity = store_identity

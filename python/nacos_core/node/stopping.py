@@ -2,15 +2,14 @@
 
 import logging
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from nacos_core._core import Reactor
-    from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.server.connections.ports import Listeners
-    from nacos_core.server.feature import Host
+from nacos_core._core import Reactor
+from nacos_core.consensus.raft.driver import RaftDriver
+from nacos_core.server.connections.ports import Listeners
+from nacos_core.server.feature import Host
 
 _logger = logging.getLogger("nacos_core")
 
@@ -31,7 +30,7 @@ _STEPS_COUNT: Final = 20
 """Many clients are asked in this number of steps, so that they do not all connect at once."""
 
 
-async def hand_over_leadership(raft: "RaftDriver") -> None:
+async def hand_over_leadership(raft: RaftDriver) -> None:
     """Let another member lead, so that clients need not wait for an election timeout."""
     replica = raft.replica
     if replica.is_leader and not replica.machine.is_alone:
@@ -41,7 +40,7 @@ async def hand_over_leadership(raft: "RaftDriver") -> None:
                 await trio.sleep(0.005)
 
 
-def withdraw_own_clients(host: "Host") -> None:
+def withdraw_own_clients(host: Host) -> None:
     """Deregister the instances of the clients that stop with this node. Those of others get time to move."""
     naming = host.hub.naming
     for connection, client_id in host.context.standing.list_clients(are_own=True).items():
@@ -50,7 +49,7 @@ def withdraw_own_clients(host: "Host") -> None:
     host.process_events()
 
 
-async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners | None", *, is_embedded: bool) -> bool:
+async def drain(host: Host, reactor: Reactor | None, listeners: Listeners | None, *, is_embedded: bool) -> bool:
     """Send the clients to other members, close the ports and answer the last requests. See ``Node.drain``.
 
     Return False if no member can take the clients.
@@ -77,7 +76,7 @@ async def drain(host: "Host", reactor: "Reactor | None", listeners: "Listeners |
     return True
 
 
-async def _move_clients(host: "Host") -> None:
+async def _move_clients(host: Host) -> None:
     """Return when the gRPC clients of other programs have left, or no member can take them."""
     standing, connections = host.context.standing, host.hub.connections
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
@@ -108,7 +107,7 @@ async def _move_clients(host: "Host") -> None:
         _logger.info("sent the clients to other members: count=%d", len(due))
 
 
-async def _finish_requests(host: "Host") -> None:
+async def _finish_requests(host: Host) -> None:
     """End the long polls without a change, and wait until no request is open or likely to arrive."""
     context, connections = host.context, host.hub.connections
     with trio.move_on_after(FINISH_SECONDS):

@@ -1,5 +1,6 @@
 """Lets a program on asyncio call the methods of a node, which runs on trio in another thread."""
 
+from annotationlib import Format
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import cache, wraps
@@ -32,7 +33,7 @@ def _check_arguments(method: Callable[..., object], named: Mapping[str, object])
 
 @cache
 def _list_parameters(method: Callable[..., object]) -> set[str]:
-    return set(signature(method).parameters)
+    return set(signature(method, annotation_format=Format.FORWARDREF).parameters)
 
 
 def awaited[Owner: "Visited", **Parameters, Result](

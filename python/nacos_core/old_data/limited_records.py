@@ -10,7 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_store.records import ConfigItem, InstanceItems, Record, ValueItem
+from nacos_core.features.changes.store.records import ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.commands import encode
 from nacos_core.results.changes import BulkKind
 

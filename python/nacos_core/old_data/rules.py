@@ -69,6 +69,6 @@ def rules_at(used: int) -> Rules:
     )
 
 
-def rules_of(state: "StateMachine") -> Rules:
+def rules_of(state: StateMachine) -> Rules:
     """Return the rules under which a state applies its next entry."""
     return rules_at(state[VersionState].used)

@@ -9,8 +9,8 @@ from functools import cache
 from string import Formatter
 from typing import Final
 
-from nacos_core.features.change_store.reasons import NO_REASON, Phrase, Reason, StoredReason
-from nacos_core.features.rollouts.reasons import PHRASES, VERBATIM
+from nacos_core.features.changes.rollouts.reasons import PHRASES, VERBATIM
+from nacos_core.features.changes.store.reasons import NO_REASON, Phrase, Reason, StoredReason
 from nacos_core.results.rollouts import ReasonPart
 
 _NAMING_CODES: Final = ("concerns", "concerns-many")

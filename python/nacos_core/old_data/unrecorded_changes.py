@@ -8,25 +8,24 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
+from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HistoryEvent
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.change_store.records import ConfigItem, Record
-from nacos_core.features.change_store.state import ChangeStore
-from nacos_core.features.changes.items import key_of
-from nacos_core.features.review.state import Request, Reviews
-from nacos_core.features.rollouts.state import Rollout, Rollouts
+from nacos_core.features.changes.list.items import key_of
+from nacos_core.features.changes.review.state import Request, Reviews
+from nacos_core.features.changes.rollouts.state import Rollout, Rollouts
+from nacos_core.features.changes.store.records import ConfigItem, Record
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.values.state import Values, reference_of
 
 if TYPE_CHECKING:
-    from nacos_core._core import HistoryEvent
     from nacos_core.replication.state_machine import StateMachine
 
 
 class ReleasedChanges:
     """The requests and rollouts without a record, with the applies and events that seem to be theirs."""
 
-    def __init__(self, state: "StateMachine") -> None:
+    def __init__(self, state: StateMachine) -> None:
         self._state, self._configs = state, state.hub.configs
         self.records: dict[str, Record] = {}
         """By each of their names. They replace the stored records with these names."""
@@ -91,7 +90,7 @@ class ReleasedChanges:
                 record = replace(record, names=names, reviewer=each.reviewer, message=by.message or each.message)
         self._add(record)
 
-    def find_owner(self, event: "HistoryEvent") -> Record | None:
+    def find_owner(self, event: HistoryEvent) -> Record | None:
         """Return the change of an event that no stored record names."""
         for rollout in self._rollouts.get(key_of(event), ()):
             if _is_of_rollout(rollout, event):
@@ -99,7 +98,7 @@ class ReleasedChanges:
         requests = self._requests.get(key_of(event), ())
         return next((self.records[each.name] for each in requests if _is_of_request(each, event)), None)
 
-    def find_events(self, request: Request | None, rollout: Rollout | None) -> "Iterator[HistoryEvent]":
+    def find_events(self, request: Request | None, rollout: Rollout | None) -> Iterator[HistoryEvent]:
         """Yield the events of a rollout, or else of a request."""
         if rollout is not None:
             yield from self._find_rollout_events(rollout)
@@ -115,14 +114,14 @@ class ReleasedChanges:
         if references:
             yield from (it[:3] for it in self._configs.find_users(references) if not it[3] and it[:3] not in own)
 
-    def _find_rollout_events(self, rollout: Rollout) -> "Iterator[HistoryEvent]":
+    def _find_rollout_events(self, rollout: Rollout) -> Iterator[HistoryEvent]:
         return (each for each in self._read_history(rollout.key) if _is_of_rollout(rollout, each))
 
-    def _read_history(self, key: Key) -> "list[HistoryEvent]":
+    def _read_history(self, key: Key) -> list[HistoryEvent]:
         return self._configs.history(*key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1][::-1]
 
 
-def is_gray_promotion(older: "HistoryEvent", newer: "HistoryEvent") -> bool:
+def is_gray_promotion(older: HistoryEvent, newer: HistoryEvent) -> bool:
     """Return whether two events are a publication and the end of the gray release that it has promoted."""
     if (newer.id, key_of(newer), newer.stamped_ms) != (older.id + 1, key_of(older), older.stamped_ms):
         return False
@@ -130,13 +129,13 @@ def is_gray_promotion(older: "HistoryEvent", newer: "HistoryEvent") -> bool:
     return is_end and older.gray is None and (older.source_user, older.message) == (newer.source_user, newer.message)
 
 
-def _is_of_request(request: Request, event: "HistoryEvent") -> bool:
+def _is_of_request(request: Request, event: HistoryEvent) -> bool:
     """Anybody can write the message of an approval, but not its time. Those of the AI registry have no message."""
     is_of_resource = event.source_user == request.author and bool(request.edits[0].resource_kind)
     return event.stamped_ms == request.changed_ms and (event.message.endswith(request.origin) or is_of_resource)
 
 
-def _is_of_rollout(rollout: Rollout, event: "HistoryEvent") -> bool:
+def _is_of_rollout(rollout: Rollout, event: HistoryEvent) -> bool:
     by = rollout.release
     if event.stamped_ms < rollout.started_ms or 0 < rollout.ended_ms < event.stamped_ms:
         return False

@@ -45,7 +45,7 @@ NotApplied: TypeAlias = Refusal | Failure
 RawOutcome: TypeAlias = str | int | bool | Problem | None
 """The result of ``Command.apply``: the md5 of a publication, the token of a lock, whether something changed."""
 
-StoredOutcome: TypeAlias = str | int | bool | list[str] | None
+type StoredOutcome = str | int | bool | list[str] | None
 """The same as plain data, as snapshots contain it and the core returns it."""
 
 Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
@@ -73,7 +73,7 @@ class ResourceKey(msgspec.Struct, frozen=True, gc=False):
     name: str = ""
 
 
-Parts: TypeAlias = Sequence["Command | ResourceKey"]
+type Parts = Sequence[Command | ResourceKey]
 
 
 class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command", gc=False):
@@ -121,7 +121,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         """Return the version that its own fields need. ``find_needed_version`` adds that of its parts."""
         return self.min_version
 
-    def for_older_members(self) -> "Command | None":
+    def for_older_members(self) -> Command | None:
         """Return the command to use until the upgrade is finished: the same change without an optional part."""
         return None
 
@@ -136,7 +136,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         """
         raise TypeError(f"{type(self).__name__} must define how it is applied")
 
-    def unwrap(self) -> "Command":
+    def unwrap(self) -> Command:
         """Return the command that the audit log names: this one, unless it only carries another one."""
         return self
 

@@ -51,7 +51,7 @@ class FatalEntries:
             self._save(msgspec.structs.replace(record, suspects=(first, last)))
 
 
-def load_fatal_entries(storage: "Storage") -> FatalEntries:
+def load_fatal_entries(storage: Storage) -> FatalEntries:
     """Return the record in the storage of a node."""
     try:
         record = msgspec.json.decode(storage.read(FATAL_ENTRIES_FILE), type=FatalRecord)

@@ -11,9 +11,9 @@ from nacos_core.replication.commands import Command, Outcome
 Result: TypeAlias = Outcome | NacosCoreError
 """The outcome of a command, or the error if it was not applied."""
 
-Complete: TypeAlias = Callable[[Result], None]
-Propose: TypeAlias = Callable[[Command, Complete], None]
-Confirm: TypeAlias = Callable[[Callable[[NacosCoreError | None], None]], None]
+type Complete = Callable[[Result], None]
+type Propose = Callable[[Command, Complete], None]
+type Confirm = Callable[[Callable[[NacosCoreError | None], None]], None]
 
 
 class Consensus(Protocol):

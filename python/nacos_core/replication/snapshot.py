@@ -43,7 +43,7 @@ class Stored[Saved: msgspec.Struct](Protocol):
 class Frozen:
     """The state at one moment. A worker thread encodes it while the state continues to change."""
 
-    def __init__(self, stores: "_core.Frozen", saved: Iterable[msgspec.Struct]) -> None:
+    def __init__(self, stores: _core.Frozen, saved: Iterable[msgspec.Struct]) -> None:
         self.stores = stores
         self.pieces: dict[str, Any] = {}
         for each in saved:

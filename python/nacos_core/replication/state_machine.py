@@ -12,11 +12,11 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, Protocol, Union, cast, runtime_checkable
+from typing import Any, Final, Protocol, Union, cast, runtime_checkable
 
 import msgspec
 
-from nacos_core._core import EntryRun
+from nacos_core._core import EntryRun, Hub
 from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
@@ -25,10 +25,7 @@ from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
 from nacos_core.replication.versions import VersionState
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.system.clock import WallClock
+from nacos_core.system.clock import WallClock
 
 _logger = logging.getLogger(__name__)
 
@@ -73,7 +70,7 @@ class EntryObserver(Protocol):
 class EraObserver(Protocol):
     """A part of the replicated state that gives out ids, or has work that the former primary may have cancelled."""
 
-    def begin_era(self, state: "StateMachine", era: int) -> None:
+    def begin_era(self, state: StateMachine, era: int) -> None:
         """Prepare the snapshot that begins an era. Only one member calls this."""
 
 
@@ -90,9 +87,9 @@ class StateMachine:
 
     def __init__(
         self,
-        hub: "Hub",
-        wall_clock: "WallClock",
-        parts: Iterable[Callable[["StateMachine"], object]],
+        hub: Hub,
+        wall_clock: WallClock,
+        parts: Iterable[Callable[[StateMachine], object]],
         commands: Iterable[type[Command]],
         fatal_entries: FatalEntries | None = None,
     ) -> None:

@@ -26,7 +26,7 @@ class Stream:
         self._piece, self._at = b"", 0
 
     @classmethod
-    def of(cls, data: Sliceable, report: Callable[[int, int], None] = lambda done, length: None) -> "Stream":
+    def of(cls, data: Sliceable, report: Callable[[int, int], None] = lambda done, length: None) -> Stream:
         """Return a stream of ``data``. Between two pieces, ``report`` gets the bytes read so far and the length."""
 
         def read_pieces() -> Iterator[bytes]:
@@ -70,7 +70,7 @@ class Stream:
         self._piece, self._at = data + self._piece[self._at :], 0
         self.left += len(data)
 
-    def take(self, count: int) -> "Stream":
+    def take(self, count: int) -> Stream:
         """Return the next ``count`` bytes as a stream, which must be read first. Raise ValueError for too many."""
         if count > self.left:
             raise ValueError(f"the data is truncated: {count - self.left} bytes are missing")

@@ -316,7 +316,7 @@ class Place(msgspec.Struct, frozen=True, rename="camel"):
     namespace = Alias[str]("namespace_id")
     group = Alias[str]("group_name")
 
-    def describe(self, asked: "Place") -> str:
+    def describe(self, asked: Place) -> str:
         """Name the namespace, and the group unless it is the one that was asked for."""
         group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
         return f"namespace {self.namespace_id}{group}"

@@ -25,14 +25,14 @@ def name_subject(
     return Subject(asker.application, address, user, kind=kind, namespace=namespace, group=group, name=need)
 
 
-def note_need(context: "Context", request: Request, need: str, namespace: str = "") -> None:
+def note_need(context: Context, request: Request, need: str, namespace: str = "") -> None:
     """Note that ``--auth on`` would refuse a request."""
     if context.settings.auth == "observe":
         subject = name_subject(request, need, namespace=namespace)
         context.hub.access.note_need(subject, context.wall_clock(), is_refused=False)
 
 
-def note_login(context: "Context", request: Request, need: str = LOGIN) -> None:
+def note_login(context: Context, request: Request, need: str = LOGIN) -> None:
     """Note that a request needs a user: it is refused or would be if it has none, and mends earlier notes otherwise."""
     if context.settings.auth not in (True, "observe") or request.is_from_tool:
         return
@@ -45,27 +45,27 @@ def note_login(context: "Context", request: Request, need: str = LOGIN) -> None:
         access.note_first_use(subject, now_ms)
 
 
-def note_route_for_people(context: "Context", request: HttpRequest, path: str) -> None:
+def note_route_for_people(context: Context, request: HttpRequest, path: str) -> None:
     """Note that a script, or Prometheus, uses a route that needs a login under ``--auth observe``."""
     if _is_observed_script(context, request):
         note_login(context, request, f"{LOGIN} for {request.method} {path}")
 
 
-def note_missing_role(context: "Context", request: Request, role: str) -> None:
+def note_missing_role(context: Context, request: Request, role: str) -> None:
     """Note that such a program is refused for lack of a built-in role."""
     if isinstance(request, HttpRequest) and _is_observed_script(context, request):
         subject = name_subject(request, f"{request.method} {request.path}", kind="role", group=role)
         context.hub.access.note_need(subject, context.wall_clock(), is_refused=True)
 
 
-def note_dns_client(context: "Context", address: str, namespace: str) -> None:
+def note_dns_client(context: Context, address: str, namespace: str) -> None:
     """Note a query for a service, which has no answer if the namespace is enforced."""
     if context.settings.auth in (True, "observe"):
         access, subject = context.hub.access, Subject(address=address, kind="dns", namespace=namespace)
         access.note_need(subject, context.wall_clock(), is_refused=access.is_enforced(namespace))
 
 
-def note_invalid(context: "Context", request: Request, error: Exception) -> None:
+def note_invalid(context: Context, request: Request, error: Exception) -> None:
     """Note it if the error refuses a name or a content of an application."""
     if not isinstance(error, ParameterRefused | ConfigRefused | OverQuota | MembersTooOld):
         return
@@ -80,5 +80,5 @@ def note_invalid(context: "Context", request: Request, error: Exception) -> None
         context.hub.access.note_invalid(name_subject(request, name, kind="input", group=reason), context.wall_clock())
 
 
-def _is_observed_script(context: "Context", request: HttpRequest) -> bool:
+def _is_observed_script(context: Context, request: HttpRequest) -> bool:
     return context.settings.auth == "observe" and not request.is_from_tool

@@ -4,14 +4,12 @@ They are the client APIs of versions 1 and 3 and all gRPC requests. Under ``obse
 """
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import CLIENT, Route, Variant
-
-if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest, HttpRequest
-    from nacos_core.server.context import Context
-    from nacos_core.settings import Settings
+from nacos_core.settings import Settings
 
 _CLIENT_API: Final = "/nacos/v3/client/"
 _OBSERVED_PATHS: Final = frozenset(
@@ -37,12 +35,12 @@ def is_used_by_applications(route: Route) -> bool:
     return is_for_applications(route) or route.path in _OBSERVED_PATHS or is_search
 
 
-def has_open_routes(settings: "Settings") -> bool:
+def has_open_routes(settings: Settings) -> bool:
     """Return whether applications need no login, although people do."""
     return settings.auth in ("console", "observe")
 
 
-def is_open(settings: "Settings", route: Route) -> bool:
+def is_open(settings: Settings, route: Route) -> bool:
     """Return whether a route needs no login, although others do."""
     if settings.auth == "observe":
         return is_used_by_applications(route)
@@ -54,6 +52,6 @@ def name_routes(routes: Iterable[Route]) -> list[tuple[str, str]]:
     return [(route.method, route.path) for route in routes if route.variant is None]
 
 
-def needs_no_login(context: "Context", request: "HttpRequest | GrpcRequest") -> bool:
+def needs_no_login(context: Context, request: HttpRequest | GrpcRequest) -> bool:
     """Return whether a request is allowed without a user, except in enforced namespaces."""
     return context.authenticator is None or request.asker.is_open

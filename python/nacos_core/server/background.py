@@ -1,13 +1,12 @@
 """Runs long client requests in the background, in short slices between other work."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.supervision import Starter
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.supervision import Starter
 
 BUSY: Final = "too many long requests are running, try again later"
 BACKGROUND_COUNT_MAX: Final = 64
@@ -33,8 +32,8 @@ class Background:
     def __init__(
         self,
         *,
-        nursery: "Starter",
-        run_in_thread: "ThreadRunner",
+        nursery: Starter,
+        run_in_thread: ThreadRunner,
         process_events: Callable[[], None],
         pause: Callable[[float], Awaitable[None]] = trio.sleep,
     ) -> None:

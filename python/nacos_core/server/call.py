@@ -3,32 +3,29 @@
 import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
 
+from nacos_core._core import HttpRequest
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
+from nacos_core.consensus.membership.answers import Answers
+from nacos_core.consensus.membership.topics import Topic
 from nacos_core.errors import Denied, NacosCoreError
+from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Result
 from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
+from nacos_core.server.context import Context
 from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
 from nacos_core.server.review_terms import Submitted
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
-
-if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
-    from nacos_core.consensus.membership.answers import Answers
-    from nacos_core.consensus.membership.topics import Topic
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Result
-    from nacos_core.server.context import Context
-
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
 MISSING_HEADER: Final = "X-Missing-Members"
@@ -49,8 +46,8 @@ DEFERRED: Final = Deferred()
 class Call(msgspec.Struct, eq=False):
     """A request with the style for its API version."""
 
-    context: "Context"
-    request: "HttpRequest"
+    context: Context
+    request: HttpRequest
     version: int
     """1, 2 or 3."""
     style: ResponseStyle
@@ -60,15 +57,15 @@ class Call(msgspec.Struct, eq=False):
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
 
-    async def ask_all[T, Q](self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+    async def ask_all[T, Q](self, topic: Topic[Q, T], question: Q) -> Answers[T]:
         """Ask all members. The response names the silent ones in a header."""
         return self._note_silent(await self.context.cluster_query.ask_all(topic, question))
 
-    async def ask_others[T, Q](self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+    async def ask_others[T, Q](self, topic: Topic[Q, T], question: Q) -> Answers[T]:
         """Ask all members except this one. The response names the silent ones in a header."""
         return self._note_silent(await self.context.cluster_query.ask_others(topic, question))
 
-    def _note_silent[T](self, answers: "Answers[T]") -> "Answers[T]":
+    def _note_silent[T](self, answers: Answers[T]) -> Answers[T]:
         self.missing_members = tuple(sorted({*self.missing_members, *answers.silent}))
         return answers
 
@@ -114,7 +111,7 @@ class Call(msgspec.Struct, eq=False):
         """
 
         # The quotes save the evaluation of the type for every request.
-        def complete(result: "T | NacosCoreError") -> None:
+        def complete(result: T | NacosCoreError) -> None:
             if isinstance(result, NacosCoreError):
                 self.fail(result if explain is None else explain(result))
                 return
@@ -129,8 +126,8 @@ class Call(msgspec.Struct, eq=False):
 
     def propose(
         self,
-        command: "Command",
-        show: "Callable[[Result], object]" = lambda _: True,
+        command: Command,
+        show: Callable[[Result], object] = lambda _: True,
         explain: Callable[[NacosCoreError], Exception] | None = None,
     ) -> Deferred:
         """Append a command to the log and answer with ``show(outcome)`` once it is applied."""

@@ -6,13 +6,11 @@ it delegates their requests.
 """
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core.server.endpoint import Audience, Route
 from nacos_core.server.responses import DEPRECATED, Result, to_json
-
-if TYPE_CHECKING:
-    from nacos_core.settings import Settings
+from nacos_core.settings import Settings
 
 
 class Compatibility:
@@ -22,7 +20,7 @@ class Compatibility:
         routes: the routes of all endpoints.
     """
 
-    def __init__(self, settings: "Settings", routes: Iterable[Route]) -> None:
+    def __init__(self, settings: Settings, routes: Iterable[Route]) -> None:
         is_answered = {
             Audience.CLIENT: settings.api_compatibility_client,
             Audience.ADMIN: settings.api_compatibility_admin,

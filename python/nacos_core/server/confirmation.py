@@ -14,8 +14,8 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.call import DEFERRED, Call
 from nacos_core.server.context import Context
+from nacos_core.server.readiness.troubles import makes_out_of_date
 from nacos_core.server.responses import Reply
-from nacos_core.server.standing.troubles import makes_out_of_date
 
 _STEP_SECONDS: Final = 0.02
 _STEPS_COUNT: Final = 150

@@ -5,12 +5,10 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 import msgspec
 
-from nacos_core._core import GrpcRequest, HttpRequest
-from nacos_core.common.names import REFUSED
+from nacos_core._core import GrpcRequest, HttpRequest, Hub
+from nacos_core.common.names import REFUSED, Key
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.common.names import Key
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.replication.commands import Command
@@ -21,8 +19,8 @@ if TYPE_CHECKING:
     from nacos_core.server.clients.own import OwnClients
     from nacos_core.server.clients.queries import ClusterQuery
     from nacos_core.server.push.driver import Pushes
+    from nacos_core.server.readiness.driver import MemberHealth
     from nacos_core.server.samples import Sample
-    from nacos_core.server.standing.driver import MemberHealth
     from nacos_core.server.writes import Writes
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
@@ -74,7 +72,7 @@ class Guard(Protocol):
 class Auditor(Protocol):
     """Records what authenticated users do."""
 
-    def watch(self, request: Request, command: "Command") -> "Complete | None":
+    def watch(self, request: Request, command: Command) -> Complete | None:
         """Return a function that records the command, to be called with its result. None: it is not recorded."""
 
     def note(self, request: Request | None, action: str, object: str, detail: str = "") -> None:
@@ -90,41 +88,41 @@ class Tracer(Protocol):
     def trace_handler(self, handle: Callable[[Any], None]) -> Callable[[Any], None]:
         """Return a handler of HTTP or gRPC requests that begins their traces."""
 
-    def trace_responses(self, hub: "Hub") -> "Hub":
+    def trace_responses(self, hub: Hub) -> Hub:
         """Return the core for handlers, whose responses end the traces."""
 
 
 class Context(msgspec.Struct, kw_only=True):
     """The parts of a node that the request handlers of all features share."""
 
-    settings: "Settings"
+    settings: Settings
     version: str
-    hub: "Hub"
-    wall_clock: "WallClock"
-    log_clock: "LogClock"
+    hub: Hub
+    wall_clock: WallClock
+    log_clock: LogClock
     """Times in the replicated state must be compared with this clock."""
-    state: "StateMachine"
-    writes: "Writes"
+    state: StateMachine
+    writes: Writes
     """The one way to the log."""
-    confirm: "Confirm"
+    confirm: Confirm
     """Calls back once the stores hold everything that was committed before the call, or with an error."""
-    background: "Background"
-    cluster: "ClusterView"
-    distro: "DistroDriver"
-    cluster_query: "ClusterQuery"
-    clients: "OwnClients"
-    pushes: "Pushes"
+    background: Background
+    cluster: ClusterView
+    distro: DistroDriver
+    cluster_query: ClusterQuery
+    clients: OwnClients
+    pushes: Pushes
     is_serving: Callable[[], bool]
     """Returns whether the node answers the requests of clients."""
-    standing: "MemberHealth"
-    samples: "Iterable[Sample]" = ()
+    standing: MemberHealth
+    samples: Iterable[Sample] = ()
     """The last hour of this node, the oldest first."""
     authenticator: Guard | None = None
     """None: authentication is off."""
     auditor: Auditor | None = None
     objects: dict[type, object] = {}
     """The objects that features keep for their handlers, by class."""
-    withholders: "dict[str, Callable[[Request, Key], bool]]" = {}
+    withholders: dict[str, Callable[[Request, Key], bool]] = {}
     """By group: tells whether the past of a configuration is hidden from a user who has the permission for it."""
     actions_count: int = 0
 

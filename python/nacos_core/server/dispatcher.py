@@ -1,6 +1,7 @@
 """Passes each event of the core to its handler."""
 
 import logging
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -11,17 +12,15 @@ from nacos_core.server import grpc_dispatcher
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context, Tracer
 from nacos_core.server.http_dispatcher import HttpDispatcher
+from nacos_core.server.readiness.pauses import Pauses
 from nacos_core.server.routes import Routes
 from nacos_core.system.clock import monotonic_seconds
+from nacos_core.system.stalls import Stalls
+from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from nacos_core._core import ConnectionReady, Event, PushAcknowledged
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
-    from nacos_core.server.standing.pauses import Pauses
-    from nacos_core.system.stalls import Stalls
-    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
@@ -39,11 +38,11 @@ class Dispatcher:
         context: Context,
         routes: Routes,
         compatibility: Compatibility,
-        forwarding: "Forwarding | None",
-        stalls: "Stalls",
-        supervisor: "Supervisor",
+        forwarding: Forwarding | None,
+        stalls: Stalls,
+        supervisor: Supervisor,
         tracer: Tracer | None,
-        pauses: "Pauses | None" = None,
+        pauses: Pauses | None = None,
     ) -> None:
         self._context = context
         self._stalls = stalls
@@ -70,7 +69,7 @@ class Dispatcher:
         if forwarding is not None:
             self.handlers[_core.ForwardRequired] = forwarding.forward_to_owner
 
-    def dispatch(self, events: "Sequence[Event]") -> None:
+    def dispatch(self, events: Sequence[Event]) -> None:
         """Handle a batch of events."""
         before = monotonic_seconds()
         for event in events:
@@ -84,19 +83,19 @@ class Dispatcher:
                 self._stalls.record_delay(f"{_describe(event)} kept the node busy", ended - (now - before), ended)
             before = now
 
-    def _note_connection(self, event: "ConnectionReady") -> None:
+    def _note_connection(self, event: ConnectionReady) -> None:
         _logger.debug("connection %s of %s", event.connection_id, event.client_version)
         self._context.standing.note_client(event)
         self._context.pushes.note_connection(event)
 
-    def _acknowledge(self, event: "PushAcknowledged") -> None:
+    def _acknowledge(self, event: PushAcknowledged) -> None:
         if event.body:
             self._context.clients.held_configs.acknowledged(event)
         else:
             self._context.pushes.record_response(event)
 
 
-def _describe(event: "Event") -> str:
+def _describe(event: Event) -> str:
     match event:
         case _core.HttpRequest():
             return f"{event.method} {event.path[: limits.LOGGED_PATH_CHARACTERS]}"

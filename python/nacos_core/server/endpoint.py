@@ -26,23 +26,19 @@ import inspect
 from collections.abc import Awaitable, Callable
 from enum import Enum
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, TypeVar, overload
+from typing import Any, Final, Literal, NamedTuple, TypeAlias, overload
 
+from nacos_core._core import HttpRequest
 from nacos_core.server.call import Call, Deferred
+from nacos_core.server.context import Context
 from nacos_core.server.parameters import Declaration, Parameters, declarations, plan
 from nacos_core.server.response_styles import EXPECTED_ERRORS, style_of
 from nacos_core.server.responses import Reply, RestResult
 
-if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
-    from nacos_core.server.context import Context
-
-T = TypeVar("T")
-
-Outcome: TypeAlias = T | RestResult[T] | Reply | Deferred
+type Outcome[T] = T | RestResult[T] | Reply | Deferred
 """Return value of a handler whose data has the type ``T``."""
 
-Access: TypeAlias = Literal["open", "identity", "permission", "reader", "administrator"]
+type Access = Literal["open", "identity", "permission", "reader", "administrator"]
 """Who may call an endpoint when authentication is on: everyone, every user, users with the permission for the resource
 that the request names (checked where the name is read, see authorization.py), administrators and users who may read
 everything, or only administrators. ``reader`` is for endpoints that change nothing and return no secrets."""
@@ -261,7 +257,7 @@ class Operation:
         self._version = route.version
         self._style = style_of(route.path)
 
-    def handle(self, context: "Context", request: "HttpRequest") -> None:
+    def handle(self, context: Context, request: HttpRequest) -> None:
         """Answer a request, now or once its work is done."""
         endpoint, handler, parameters = self.endpoint, self.endpoint.handler, self.endpoint.parameters
         assert handler is not None, "the core answers the others"

@@ -1,13 +1,13 @@
 """Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (contributing.md)."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 if TYPE_CHECKING:
     from contextlib import ExitStack
-    from types import ModuleType
 
     import trio
 
@@ -34,67 +34,67 @@ if TYPE_CHECKING:
 class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """The parts that a feature adds to a node."""
 
-    state: Sequence[Callable[["StateMachine"], object]] = ()
+    state: Sequence[Callable[[StateMachine], object]] = ()
     """Create its parts of the replicated state."""
-    commands: Sequence[type["Command"]] = ()
-    endpoints: Sequence["ModuleType"] = ()
+    commands: Sequence[type[Command]] = ()
+    endpoints: Sequence[ModuleType] = ()
     """Modules with HTTP and gRPC endpoints. The methods of a path are shown in this order."""
     abilities: Mapping[str, bool] = {}
     """Additions to the table that clients get when they connect."""
-    is_served: Callable[["Settings"], bool] = lambda settings: True
+    is_served: Callable[[Settings], bool] = lambda settings: True
     """Returns whether a node has its endpoints and abilities. Every node stores its state."""
-    authenticator: Callable[["Basis"], "Guard | None"] | None = None
-    auditor: Callable[["Basis"], "Auditor"] | None = None
-    tracer: Callable[["Basis"], "Tracer | None"] | None = None
+    authenticator: Callable[[Basis], Guard | None] | None = None
+    auditor: Callable[[Basis], Auditor] | None = None
+    tracer: Callable[[Basis], Tracer | None] | None = None
     """These three create parts of the server, before any feature opens. One feature at most declares each."""
-    open: Callable[["Host"], None] | None = None
+    open: Callable[[Host], None] | None = None
     """Creates its objects, while the node is assembled."""
-    steps: Callable[["Host"], Iterable["Step"]] | None = None
+    steps: Callable[[Host], Iterable[Step]] | None = None
     """Returns its steps on the way to the log (``writes.STAGES``), once all features are open."""
-    start: Callable[["Host"], Awaitable[None]] | None = None
+    start: Callable[[Host], Awaitable[None]] | None = None
     """Starts its tasks once the log is applied. The node is ready when all features have returned."""
-    on_ready: Callable[["Context"], None] | None = None
+    on_ready: Callable[[Context], None] | None = None
     """Runs once, when the node has begun to serve and has processed the changes of its log."""
-    abandon: Callable[["Context"], None] | None = None
+    abandon: Callable[[Context], None] | None = None
     """Prepares to end as if the process had been killed."""
-    allows_pushes: Callable[["StateMachine"], Callable[[], bool]] | None = None
+    allows_pushes: Callable[[StateMachine], Callable[[], bool]] | None = None
     """Creates the test whether changes of services are pushed. One feature at most declares it."""
-    find_staying: Callable[["Context"], Iterable[int]] | None = None
+    find_staying: Callable[[Context], Iterable[int]] | None = None
     """Returns connections that would lose something by a move to another member."""
-    on_redirect: Callable[["Context", int], None] | None = None
+    on_redirect: Callable[[Context, int], None] | None = None
     """Gets each connection whose client is sent to another member."""
-    on_broken_poll: Callable[["Context", "WaitingRequest"], None] | None = None
+    on_broken_poll: Callable[[Context, WaitingRequest], None] | None = None
     """Gets each long poll whose client has closed its connection."""
-    metrics: Callable[["Context"], Iterable["Family"]] | None = None
+    metrics: Callable[[Context], Iterable[Family]] | None = None
 
 
 class Basis(msgspec.Struct, kw_only=True):
     """The parts of a node that exist before the server and its ``Context``."""
 
     features: Sequence[Feature]
-    settings: "Settings"
-    hub: "Hub"
-    state: "StateMachine"
-    wall_clock: "WallClock"
-    raft: "RaftDriver"
-    proposer: "Proposer"
+    settings: Settings
+    hub: Hub
+    state: StateMachine
+    wall_clock: WallClock
+    raft: RaftDriver
+    proposer: Proposer
     """Makes the writes of the node itself: those with the origin ``node``."""
-    cluster: "ClusterDriver | None"
+    cluster: ClusterDriver | None
     """None: the node stands alone."""
-    storage: "Storage"
-    certificates: "Certificates | None"
-    samples: "Samples"
-    stalls: "Stalls"
+    storage: Storage
+    certificates: Certificates | None
+    samples: Samples
+    stalls: Stalls
     process_events: Callable[[], None]
     """Sends responses and notifications. Tasks call it after they have changed something."""
-    resources: "ExitStack"
+    resources: ExitStack
     """Closed after the node has stopped."""
-    nursery: "trio.Nursery"
-    supervisor: "Supervisor"
-    random_bytes: "RandomBytes"
-    run_in_thread: "ThreadRunner"
-    open_process: "OpenProcess"
-    dial: "Dial | None"
+    nursery: trio.Nursery
+    supervisor: Supervisor
+    random_bytes: RandomBytes
+    run_in_thread: ThreadRunner
+    open_process: OpenProcess
+    dial: Dial | None
     objects: dict[type, object]
     """See ``Context.objects``."""
 
@@ -103,7 +103,7 @@ class Basis(msgspec.Struct, kw_only=True):
         self.objects[type(own)] = own
         return own
 
-    def tasks(self, name: str, *, restarts: bool = False) -> "Starter":
+    def tasks(self, name: str, *, restarts: bool = False) -> Starter:
         """Return a nursery whose tasks cannot end the node. Their failures are counted under ``name``."""
         return self.supervisor.tasks(self.nursery, name, restarts=restarts)
 
@@ -115,7 +115,7 @@ class Basis(msgspec.Struct, kw_only=True):
 class Host(Basis, kw_only=True):
     """The node as features see it when they open and start."""
 
-    context: "Context"
+    context: Context
     handlers: dict[type, Callable[[Any], None]]
     """Handlers of the events of the core, by type."""
 

@@ -2,8 +2,9 @@
 
 import logging
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import GrpcRequest
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import Denied
 from nacos_core.server.access_notes import note_login
@@ -21,9 +22,6 @@ from nacos_core.server.grpc_responses import (
     fail,
 )
 from nacos_core.server.routes import Routes
-
-if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest
 
 _logger = logging.getLogger(__name__)
 
@@ -45,7 +43,7 @@ _OPTIONAL: Final = {
 """Requests of released clients that a node may not serve, with the types of their responses."""
 
 
-def handle(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+def handle(context: Context, routes: Routes, request: GrpcRequest) -> None:
     """Answer a request, now or once its work is done. An unexpected error becomes the failure of the request."""
     try:
         _route(context, routes, request)
@@ -59,7 +57,7 @@ def handle(context: Context, routes: Routes, request: "GrpcRequest") -> None:
         fail(context, request, ERROR_RESPONSE, SERVER_ERROR, INTERNAL_ERROR)
 
 
-def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+def _route(context: Context, routes: Routes, request: GrpcRequest) -> None:
     endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
         _admit(context, routes, request)
@@ -81,7 +79,7 @@ def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
         fail(context, request, _find_response_type(context, routes, request), NO_HANDLER, "RequestHandler Not Found")
 
 
-def _admit(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+def _admit(context: Context, routes: Routes, request: GrpcRequest) -> None:
     assert context.authenticator is not None, "without authentication the core authorizes everything"
     if has_open_routes(context.settings):
         context.authenticator.admit_open(request, {})
@@ -96,7 +94,7 @@ def _admit(context: Context, routes: Routes, request: "GrpcRequest") -> None:
     context.authenticator.admit(request, parameters={}, refuse=refuse, busy=busy)
 
 
-def _find_response_type(context: Context, routes: Routes, request: "GrpcRequest") -> str:
+def _find_response_type(context: Context, routes: Routes, request: GrpcRequest) -> str:
     """Return the type for a refusal.
 
     After an ``ErrorResponse`` the official clients take the connection for broken, and its other calls fail. So for an
@@ -106,10 +104,10 @@ def _find_response_type(context: Context, routes: Routes, request: "GrpcRequest"
     return known or ("HealthCheckResponse" if _is_sdk(context, request) else ERROR_RESPONSE)
 
 
-def _is_sdk(context: Context, request: "GrpcRequest") -> bool:
+def _is_sdk(context: Context, request: GrpcRequest) -> bool:
     return b'"version":"Nacos-' in (context.hub.naming.client_summary(request.connection_id) or b"")
 
 
-def _refuse_busy(context: Context, request: "GrpcRequest", response_type: str, retry_seconds: int) -> None:
+def _refuse_busy(context: Context, request: GrpcRequest, response_type: str, retry_seconds: int) -> None:
     message = explain_no_login(context) or f"Too many logins, try again in {retry_seconds} s."
     fail(context, request, response_type, OVER_THRESHOLD, message)

@@ -10,10 +10,11 @@ A handler takes a struct with the fields of the request, and answers with the fi
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 
+from nacos_core._core import GrpcRequest
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.errors import (
     AlreadyExists,
@@ -27,8 +28,11 @@ from nacos_core.errors import (
     OverQuota,
     ParameterRefused,
 )
+from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Result
 from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (
     CONFIG_EXISTS,
@@ -44,12 +48,6 @@ from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, InvalidFlag
 from nacos_core.server.responses import OVER_QUOTA
 from nacos_core.server.review_terms import Submitted
-
-if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Result
-    from nacos_core.server.context import Context
 
 _ERRORS: Final[dict[type[Exception], int]] = {
     Denied: NO_RIGHT,
@@ -79,8 +77,8 @@ class GrpcParameters(msgspec.Struct, rename="camel", gc=False):
 class GrpcCall(msgspec.Struct, eq=False):
     """One request while a handler works on it."""
 
-    context: "Context"
-    request: "GrpcRequest"
+    context: Context
+    request: GrpcRequest
     response_type: str
     request_id: str | None
     refused_code: int | None
@@ -104,13 +102,13 @@ class GrpcCall(msgspec.Struct, eq=False):
 
     def propose(
         self,
-        command: "Command",
-        show: "Callable[[Result], dict[str, object]]" = lambda _: {},
+        command: Command,
+        show: Callable[[Result], dict[str, object]] = lambda _: {},
         explain: Callable[[NacosCoreError], Exception] = lambda error: error,
     ) -> None:
         """Append a command to the log. Answer with ``show(outcome)`` once it is applied, or with ``explain(error)``."""
 
-        def finish(result: "Result") -> None:
+        def finish(result: Result) -> None:
             if isinstance(result, NacosCoreError):
                 self.fail(explain(result))
             elif self.draft is None:
@@ -159,12 +157,12 @@ class GrpcEndpoint:
         # Not strict, because the JSON of protobuf writes large numbers as texts.
         self._decode = msgspec.json.Decoder(handler.__annotations__["asked"], strict=False).decode
 
-    def begin(self, context: "Context", request: "GrpcRequest") -> tuple[GrpcCall, Any]:
+    def begin(self, context: Context, request: GrpcRequest) -> tuple[GrpcCall, Any]:
         """Return the arguments of the handler."""
         asked = self._decode(request.body)
         return GrpcCall(context, request, self.response_type, asked.request_id, self._refused_code), asked
 
-    def handle(self, context: "Context", request: "GrpcRequest") -> None:
+    def handle(self, context: Context, request: GrpcRequest) -> None:
         """Answer a request, now or once its work is done."""
         call, asked = self.begin(context, request)
         try:

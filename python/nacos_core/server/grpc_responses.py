@@ -4,10 +4,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core._core import FAILURE_FIELDS
+from nacos_core._core import FAILURE_FIELDS, GrpcRequest
 
 if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest
     from nacos_core.server.context import Context
 
 OK: Final = 200
@@ -31,8 +30,8 @@ _DONE: Final = b'{"resultCode":200,"errorCode":0,"success":true}'
 
 
 def fail(
-    context: "Context",
-    request: "GrpcRequest",
+    context: Context,
+    request: GrpcRequest,
     response_type: str,
     error_code: int,
     message: str,
@@ -53,8 +52,8 @@ def fail(
 
 
 def succeed(
-    context: "Context",
-    request: "GrpcRequest",
+    context: Context,
+    request: GrpcRequest,
     response_type: str,
     request_id: str | None,
     fields: dict[str, object] | None,

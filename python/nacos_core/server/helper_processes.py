@@ -1,15 +1,13 @@
 """Processes that parse contents for a node, which parses none itself because users choose what that costs."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core.formats.validation.schema_protocol import LENGTH_BYTES, SCHEMA_MEMORY_BYTES
 from nacos_core.system.helper_programs import HelperProgram, Limits
 from nacos_core.system.resources import memory_bytes_max
-
-if TYPE_CHECKING:
-    from nacos_core.system.services import OpenProcess
+from nacos_core.system.services import OpenProcess
 
 MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
 """The libraries need about half of this."""
@@ -26,7 +24,7 @@ class ProcessEnded(Exception):
 class KeptProcess:
     """A process that starts when needed, and again after it has ended. It takes one request at a time."""
 
-    def __init__(self, program: HelperProgram, open_process: "OpenProcess", cpu_seconds: float) -> None:
+    def __init__(self, program: HelperProgram, open_process: OpenProcess, cpu_seconds: float) -> None:
         self._program, self._open_process, self._cpu_seconds = program, open_process, cpu_seconds
         self._process: trio.Process | None = None
 

@@ -8,9 +8,10 @@ absent.
 import logging
 from collections.abc import Iterable
 from functools import cache, partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from urllib.parse import unquote
 
+from nacos_core._core import HttpRequest
 from nacos_core.common.names import CONFIRM_HEADER
 from nacos_core.errors import Denied
 from nacos_core.server import responses
@@ -25,9 +26,6 @@ from nacos_core.server.endpoint import Operation, PathOperations, Route
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.responses import Reply
 from nacos_core.server.routes import Routes
-
-if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
 
 _logger = logging.getLogger(__name__)
 
@@ -51,7 +49,7 @@ class HttpDispatcher:
         self._context = context
         self._compatibility = compatibility
 
-    def handle(self, request: "HttpRequest") -> None:
+    def handle(self, request: HttpRequest) -> None:
         """Answer a request, now or once its work is done. An unexpected error becomes its status 500."""
         try:
             self._route(request)
@@ -62,7 +60,7 @@ class HttpDispatcher:
             _logger.exception("%s %s failed", request.method, request.path)
             self._refuse(request, 500, INTERNAL_ERROR)
 
-    def _route(self, request: "HttpRequest") -> None:
+    def _route(self, request: HttpRequest) -> None:
         context, routes = self._context, self._routes
         path, operations = _find(routes, request)
         operation = None if operations is None else operations.select(request.parameters)
@@ -89,12 +87,12 @@ class HttpDispatcher:
         else:
             self._refuse(request, 404, f"No endpoint {request.method} {request.path}.")
 
-    def _is_for_people(self, request: "HttpRequest", operation: Operation) -> bool:
+    def _is_for_people(self, request: HttpRequest, operation: Operation) -> bool:
         """Return whether a request selects an operation for people under an open path of applications."""
         settings = self._context.settings
         return has_open_routes(settings) and request.asker.is_open and not is_open(settings, operation.route)
 
-    def _admit(self, request: "HttpRequest", route: Route | None) -> None:
+    def _admit(self, request: HttpRequest, route: Route | None) -> None:
         context = self._context
         assert context.authenticator is not None, "without authentication the core authorizes everything"
 
@@ -112,7 +110,7 @@ class HttpDispatcher:
             busy = partial(refuse_busy, context, request)
             context.authenticator.admit(request, parameters=request.parameters, refuse=refuse, busy=busy)
 
-    def _run(self, request: "HttpRequest", operations: PathOperations, operation: Operation) -> None:
+    def _run(self, request: HttpRequest, operations: PathOperations, operation: Operation) -> None:
         if request.user is not None and not request.asker.is_open:
             note_route_for_people(self._context, request, operation.route.path)
         if operation.endpoint.access == "administrator":
@@ -131,21 +129,21 @@ class HttpDispatcher:
         else:
             operation.handle(self._context, request)
 
-    def _answer_options(self, request: "HttpRequest", path: str) -> None:
+    def _answer_options(self, request: HttpRequest, path: str) -> None:
         """Return the methods of a path. Load balancers check health with it, so the status says if the node serves."""
         is_well = self._context.standing.is_ready or path.endswith("/liveness")
         headers = (*responses.TEXT, ("Allow", _allow(self._routes.methods[path])))
         self._send(request, Reply(200 if is_well else 503, headers, b""))
 
-    def _refuse(self, request: "HttpRequest", status: int, message: str, *more_headers: tuple[str, str]) -> None:
+    def _refuse(self, request: HttpRequest, status: int, message: str, *more_headers: tuple[str, str]) -> None:
         page = responses.error_page(status, message, request.path, self._context.wall_clock())
         self._send(request, page._replace(headers=(*page.headers, *more_headers)))
 
-    def _send(self, request: "HttpRequest", reply: Reply) -> None:
+    def _send(self, request: HttpRequest, reply: Reply) -> None:
         self._context.hub.connections.reply_http(request.connection, request.call, *reply)
 
 
-def _find(routes: Routes, request: "HttpRequest") -> tuple[str, PathOperations | None]:
+def _find(routes: Routes, request: HttpRequest) -> tuple[str, PathOperations | None]:
     """Return the path as endpoints declare it, and its endpoints. Add the parameters in the path to the request."""
     path = request.path
     found = routes.operations.get((request.method, path))
@@ -170,7 +168,7 @@ def _allow(methods: Iterable[str]) -> str:
     return ", ".join([*methods, *(["HEAD"] if "GET" in methods else []), "OPTIONS"])
 
 
-def _find_cut_off(request: "HttpRequest", operations: PathOperations) -> str | None:
+def _find_cut_off(request: HttpRequest, operations: PathOperations) -> str | None:
     """Return the first unknown parameter after a content that was not encoded: it is the rest of the content."""
     if not request.names_after_content:
         return None

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -12,9 +12,7 @@ from nacos_core.formats.keys.messages import LENGTH_BYTES, Question
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 from nacos_core.system.helper_programs import HelperProgram
 from nacos_core.system.platforms import PLATFORM
-
-if TYPE_CHECKING:
-    from nacos_core.system.services import OpenProcess
+from nacos_core.system.services import OpenProcess
 
 KEYS_CPU_SECONDS: Final = 20.0
 """Processor time for one question. There is no other timeout, so a test that skips hours cuts no answer off."""
@@ -45,7 +43,7 @@ class _Lane:
 class KeyReader:
     """Two processes, each of which starts at its first question."""
 
-    def __init__(self, open_process: "OpenProcess") -> None:
+    def __init__(self, open_process: OpenProcess) -> None:
         program = HelperProgram("nacos_core.formats.keys.key_process", "the reading of keys")
         self._small, self._large = (_Lane(KeptProcess(program, open_process, KEYS_CPU_SECONDS)) for _ in range(2))
 

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
@@ -11,7 +11,7 @@ from nacos_core.server.endpoint import Access, Endpoint, Operation, PathOperatio
 from nacos_core.server.parameters import Input
 from nacos_core.server.responses import ErrorPage, Page, Result
 
-_Json: TypeAlias = dict[str, Any]
+type _Json = dict[str, Any]
 
 _AREAS: Final = {
     "ns": "naming",

@@ -14,22 +14,22 @@ order, so the first one that is wrong decides the response.
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, lru_cache
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, cast
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
 import msgspec
 
 from nacos_core import _core
+from nacos_core._core import HttpRequest
 from nacos_core.server import sizes
 from nacos_core.server.response_styles import InvalidFlag, MissingParameter
 
 if TYPE_CHECKING:
-    from nacos_core._core import HttpRequest
     from nacos_core.server.call import Call
 
-Texts: TypeAlias = Mapping[Any, str]
+type Texts = Mapping[Any, str]
 """The texts of a request by the keys of the inputs."""
-Read: TypeAlias = "Callable[[Call, Texts], object]"
-Type: TypeAlias = Literal["string", "integer", "number", "boolean", "json"]
+type Read = Callable[[Call, Texts], object]
+type Type = Literal["string", "integer", "number", "boolean", "json"]
 
 ALWAYS: Final = (1, 2, 3)
 """Value of ``required`` for parameters that every version of the API requires."""
@@ -199,7 +199,7 @@ class Plan:
         self._other_names = {name for key, _, names in self._sources for name in names if name != key}
         self._headers = {header for _, header, _ in self._sources if header}
 
-    def read(self, call: "Call") -> Parameters:
+    def read(self, call: Call) -> Parameters:
         """Return the struct; raise the error of the first parameter that is wrong."""
         texts = self._texts(call.request)
         selection = self._selection(self._keys.intersection(texts))
@@ -229,7 +229,7 @@ class Plan:
         else:
             sizes.check_text(subject, text)
 
-    def _texts(self, request: "HttpRequest") -> Texts:
+    def _texts(self, request: HttpRequest) -> Texts:
         parameters, headers = request.parameters, request.headers
         if parameters.keys().isdisjoint(self._other_names) and headers.keys().isdisjoint(self._headers):
             return parameters
@@ -259,7 +259,7 @@ def converted[T](input: Input, convert: Callable[[str, str], T], default: T, *, 
     def bind(version: int) -> Read:
         key, name, is_required = input.key_in(version), input.name_in(version), version in input.required
 
-        def read(call: "Call", texts: Texts) -> object:
+        def read(call: Call, texts: Texts) -> object:
             text = texts.get(key)
             if text:
                 return convert(name, text)
@@ -273,7 +273,7 @@ def converted[T](input: Input, convert: Callable[[str, str], T], default: T, *, 
 
 
 def composed[T](
-    convert: "Callable[..., T]",
+    convert: Callable[..., T],
     *inputs: Input,
     default: T | msgspec.UnsetType = msgspec.UNSET,
     body: Body | None = None,
@@ -326,7 +326,7 @@ def optional_text(input: Input, *, missing: str = "") -> str | None:
     def bind(version: int) -> Read:
         key, name, is_required = input.key_in(version), input.name_in(version), version in input.required
 
-        def read(call: "Call", texts: Texts) -> str | None:
+        def read(call: Call, texts: Texts) -> str | None:
             text = texts.get(key)
             if text is None and is_required:
                 raise MissingParameter(name, missing)

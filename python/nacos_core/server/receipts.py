@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from weakref import WeakValueDictionary
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.results.receipts import Receipt
 
 if TYPE_CHECKING:
-    from nacos_core.common.meetings import Meeting
     from nacos_core.replication.commands import Command
     from nacos_core.server.background import Background
 
@@ -56,13 +56,13 @@ def shorten(warnings: list[str]) -> list[str]:
     return [*warnings[:WARNINGS_COUNT_MAX], f"there are {rest_count} more warnings"] if rest_count else warnings
 
 
-Warn: TypeAlias = Callable[[Draft], Awaitable[list[str]]]
+type Warn = Callable[[Draft], Awaitable[list[str]]]
 
 
 class Receipts:
     """The drafts of the requests that are not answered yet."""
 
-    def __init__(self, background: "Background") -> None:
+    def __init__(self, background: Background) -> None:
         self._background = background
         self._drafts = WeakValueDictionary[Request, Draft]()
         self.warners: list[Warn] = []

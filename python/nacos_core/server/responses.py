@@ -2,15 +2,15 @@
 
 from collections.abc import Sequence
 from http import HTTPStatus
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import msgspec
 
 from nacos_core.errors import QuotaLevel
 from nacos_core.system import clock
 
-Headers: TypeAlias = tuple[tuple[str, str], ...]
-Code: TypeAlias = tuple[int, str]
+type Headers = tuple[tuple[str, str], ...]
+type Code = tuple[int, str]
 """Error code of the v2 and v3 APIs, with its message."""
 
 # Texts may repeat parts of the request, so a browser must not take them for a page.

@@ -37,7 +37,7 @@ class Submitted(NacosCoreError, Coded):
         if meetings:
             self.data["meetings"] = msgspec.to_builtins(meetings)
 
-    def with_warnings(self, warnings: Sequence[str]) -> "Submitted":
+    def with_warnings(self, warnings: Sequence[str]) -> Submitted:
         """Add warnings to the text and the data, and return this answer."""
         if warnings:
             self.args = (str(self) + "".join(f" ({text})" for text in warnings),)

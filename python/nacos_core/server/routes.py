@@ -4,24 +4,21 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from types import ModuleType
-from typing import TYPE_CHECKING
 
 from nacos_core._core import RESPONSE_TYPES, __version__
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, Endpoint, Operation, PathOperations, Route, Variant, endpoint
+from nacos_core.server.feature import Feature
 from nacos_core.server.grpc_endpoint import GrpcEndpoint
 from nacos_core.server.openapi import document
 from nacos_core.server.responses import Reply
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Feature
 
 
 class Routes:
     """The endpoints of some features."""
 
-    def __init__(self, features: Sequence["Feature"]) -> None:
+    def __init__(self, features: Sequence[Feature]) -> None:
         values = [*_list_values(module for each in features for module in each.endpoints), self._document]
         self.operations = _sort_operations(each for each in values if isinstance(each, Endpoint))
         """By method and path."""

@@ -6,21 +6,18 @@ A task reads the counters of the metrics every few seconds. Requests pay nothing
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 import trio
 
-from nacos_core.system.clock import monotonic_seconds
+from nacos_core._core import Hub
+from nacos_core.consensus.raft.driver import RaftDriver
+from nacos_core.replication.proposals import Complete, Result
+from nacos_core.server.push.driver import Pushes
+from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.system.clock import WallClock, monotonic_seconds
 from nacos_core.system.resources import resident_bytes
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.replication.proposals import Complete, Result
-    from nacos_core.server.push.driver import Pushes
-    from nacos_core.server.writes import PlainWrites, Write
-    from nacos_core.system.clock import WallClock
 
 SAMPLE_SECONDS: Final = 10
 SAMPLES_COUNT: Final = 360
@@ -96,11 +93,11 @@ class Samples:
 
     def __init__(
         self,
-        hub: "Hub",
-        pushes: "Pushes",
-        wall_clock: "WallClock",
+        hub: Hub,
+        pushes: Pushes,
+        wall_clock: WallClock,
         cpu_seconds: Callable[[], float],
-        raft: "RaftDriver",
+        raft: RaftDriver,
     ) -> None:
         self.kept: deque[Sample] = deque(maxlen=SAMPLES_COUNT)
         """The oldest first."""
@@ -115,21 +112,21 @@ class Samples:
         self._timed_count = 0
         self._write_seconds = 0.0
 
-    def time_write(self, write: "Write") -> bool:
+    def time_write(self, write: Write) -> bool:
         """Measure the time until a write is applied. Only one is measured at a time, so parallel writes pay nothing."""
         if not self._is_timing:
             self._is_timing = True
             write.complete = partial(self._end_timing, monotonic_seconds(), write.complete)
         return True
 
-    def time_batch(self, batch: "PlainWrites") -> bool:
+    def time_batch(self, batch: PlainWrites) -> bool:
         """Measure the first write of a batch, like ``time_write``. No step follows that could give the batch back."""
         if not self._is_timing:
             self._is_timing = True
             batch.completes[0] = partial(self._end_timing, monotonic_seconds(), batch.completes[0])
         return True
 
-    def _end_timing(self, started: float, complete: "Complete", result: "Result") -> None:
+    def _end_timing(self, started: float, complete: Complete, result: Result) -> None:
         self._is_timing = False
         self._timed_count += 1
         self._write_seconds += monotonic_seconds() - started

@@ -3,19 +3,17 @@
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core import _core
+from nacos_core._core import ConfigView
 from nacos_core.common.names import Key
 from nacos_core.server.authorization import ANY, Action, may
+from nacos_core.server.call import Call
+from nacos_core.server.context import Context
 from nacos_core.server.streaming import each_found
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
-    from nacos_core.server.call import Call
-    from nacos_core.server.context import Context
 
 _SCANNED_SERVICES_COUNT: Final = 256
 
@@ -35,7 +33,7 @@ class _Page(msgspec.Struct, rename="camel"):
 
 
 async def find_readable_ids(
-    call: "Call", namespace: str | None, *, data_id: str = "", group: str = "", action: Action = "r"
+    call: Call, namespace: str | None, *, data_id: str = "", group: str = "", action: Action = "r"
 ) -> set[int] | None:
     """Return the ids of the configurations with matching names that the user may read; None if it may read all.
 
@@ -52,7 +50,7 @@ async def find_readable_ids(
         return None
     ids: set[int] = set()
 
-    def add(each: "tuple[str, str, str, ConfigView]") -> None:
+    def add(each: tuple[str, str, str, ConfigView]) -> None:
         if may(context, request, action, "config", each[:3]):
             ids.add(each[3].id)
 
@@ -64,14 +62,14 @@ async def find_readable_ids(
     return ids
 
 
-async def list_services(context: "Context") -> list[Key]:
+async def list_services(context: Context) -> list[Key]:
     """Return the services of all namespaces."""
     found: list[Key] = []
     await _scan_services(context, found.extend)
     return found
 
 
-async def _scan_services(context: "Context", take: Callable[[list[Key]], None]) -> None:
+async def _scan_services(context: Context, take: Callable[[list[Key]], None]) -> None:
     place: int | None = 0
 
     def scan() -> bool:
@@ -83,14 +81,14 @@ async def _scan_services(context: "Context", take: Callable[[list[Key]], None]) 
     await context.background.run_in_slices(scan)
 
 
-async def count_services(context: "Context") -> Counter[str]:
+async def count_services(context: Context) -> Counter[str]:
     """Return the number of services by namespace."""
     counts = Counter[str]()
     await _scan_services(context, lambda keys: counts.update(key[0] for key in keys))
     return counts
 
 
-async def find_idle_services(context: "Context") -> dict[Key, IdleService]:
+async def find_idle_services(context: Context) -> dict[Key, IdleService]:
     """Return the services that have no instance which gets requests."""
     idle: dict[Key, IdleService] = {}
     for namespace in sorted(await count_services(context)):

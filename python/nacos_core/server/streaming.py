@@ -3,16 +3,14 @@
 import logging
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final
 
 import trio
 
 from nacos_core import limits
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigSearch, ConfigView, HttpRequest
-    from nacos_core.server.context import Context
-    from nacos_core.server.responses import Headers
+from nacos_core._core import ConfigSearch, ConfigView, HttpRequest
+from nacos_core.server.context import Context
+from nacos_core.server.responses import Headers
 
 ANSWER_WHOLE_BYTES: Final = 256 * 1024
 """Longer responses are sent in parts."""
@@ -24,12 +22,12 @@ ANSWER_STALL_SECONDS: Final = 30.0
 """A connection is closed if its client reads nothing of a response for this time."""
 
 
-Parts: TypeAlias = AsyncGenerator[bytes]
+type Parts = AsyncGenerator[bytes]
 
 _logger = logging.getLogger(__name__)
 
 
-async def send_in_parts(context: "Context", request: "HttpRequest", headers: "Headers", parts: Parts) -> None:
+async def send_in_parts(context: Context, request: HttpRequest, headers: Headers, parts: Parts) -> None:
     """Send a response with status 200: a short one in one piece with its length, a long one in chunks.
 
     Other requests get their turn after each part. The connection is closed in the middle of the response if the client
@@ -67,7 +65,7 @@ async def send_in_parts(context: "Context", request: "HttpRequest", headers: "He
         hub.connections.reply_http(connection, call, 200, headers, b"".join(first))
 
 
-async def _send(context: "Context", connection: int, call: int, part: bytes) -> bool:
+async def _send(context: Context, connection: int, call: int, part: bytes) -> bool:
     """Return False if the client has disconnected or was given up."""
     hub = context.hub
     waiting_bytes = hub.connections.continue_http(connection, call, part)
@@ -95,7 +93,7 @@ async def join_lists(parts: Parts, before: bytes, after: bytes) -> Parts:
     yield b"]" + after
 
 
-def each_found(search: "ConfigSearch") -> "Iterator[tuple[str, str, str, ConfigView]]":
+def each_found(search: ConfigSearch) -> Iterator[tuple[str, str, str, ConfigView]]:
     """Yield namespace, group, data id and configuration of every match of a search, fetched a few at a time."""
     for first in range(0, search.found_count, limits.FOUND_AT_ONCE_COUNT):
         yield from search.found(first, limits.FOUND_AT_ONCE_COUNT)

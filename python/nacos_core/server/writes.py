@@ -12,7 +12,7 @@ requests go to their handler one by one. So only ``Step.handle`` refuses, holds 
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, get_args
+from typing import Any, Final, Literal, TypeAlias, get_args
 
 import msgspec
 import trio
@@ -21,21 +21,18 @@ from nacos_core._core import GrpcRequest, HttpRequest, Publications
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.common.objections import ALL, Objection
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.consensus.raft.pending_writes import Observed
 from nacos_core.errors import NacosCoreError, NotReady, Overloaded
 from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
 from nacos_core.replication.versions import unwrap_entry
-from nacos_core.server.background import BUSY
+from nacos_core.results.keys import KeyEdit
+from nacos_core.results.meetings import Forecast
+from nacos_core.server.background import BUSY, Background
 from nacos_core.server.objections import read_confirmed, require_confirmed, select_unconfirmed
 from nacos_core.server.receipts import Receipts, Warn
 from nacos_core.server.review_terms import REVIEW_HEADER
-
-if TYPE_CHECKING:
-    from nacos_core.common.rollout_defaults import RolloutPlan
-    from nacos_core.results.keys import KeyEdit
-    from nacos_core.results.meetings import Forecast
-    from nacos_core.server.background import Background
 
 Request: TypeAlias = HttpRequest | GrpcRequest
 
@@ -89,9 +86,9 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
 }
 """The stages in their order, each with the origins whose writes pass it."""
 
-Label: TypeAlias = Callable[[Command], Command]
-Handle: TypeAlias = Callable[["Write"], bool]
-CheckAll: TypeAlias = Callable[[Request | None, Sequence["Write"]], Awaitable[None]]
+type Label = Callable[[Command], Command]
+type Handle = Callable[[Write], bool]
+type CheckAll = Callable[[Request | None, Sequence[Write]], Awaitable[None]]
 
 _logger = logging.getLogger(__name__)
 
@@ -108,11 +105,11 @@ class Step(msgspec.Struct, frozen=True):
     raises an error to refuse them all."""
     stop: Callable[[], None] | None = None
     """Resumes the writes that the step holds, because the node stops."""
-    passes_batch: Callable[["PlainWrites"], bool] | None = None
+    passes_batch: Callable[[PlainWrites], bool] | None = None
     """Returns True if ``handle`` would pass all writes of a batch on. None: the node warns and takes no batches."""
     warn: Warn | None = None
     """Returns warnings for the receipt of a request, after its last write."""
-    foresee: Callable[[Request, Sequence["Write"]], Awaitable["Forecast"]] | None = None
+    foresee: Callable[[Request, Sequence[Write]], Awaitable[Forecast]] | None = None
     """Answers ``Writes.foresee``. One step has it."""
 
 
@@ -155,7 +152,7 @@ class Write(msgspec.Struct, eq=False):
     """The encoded command, from the stage ``version`` on."""
     is_forced: bool = False
     """Stands for the parameter ``force`` if it has no request."""
-    plan: "RolloutPlan | None" = None
+    plan: RolloutPlan | None = None
     """The steps in which it is to reach the clients."""
     label: Label | None = None
     """Wraps the command for the log, so that it names the change that it belongs to."""
@@ -165,7 +162,7 @@ class Write(msgspec.Struct, eq=False):
     """The formal content that must still be there when it is applied. Empty: there must be none."""
     warnings: tuple[str, ...] = ()
     """For the sender of a write with a plan."""
-    key_edits: "tuple[KeyEdit, ...]" = ()
+    key_edits: tuple[KeyEdit, ...] = ()
     """Its content was computed by these. A request for review remembers them."""
     on_applied: Callable[[], None] | None = None
     """Sees the state right after the entry of this write. See ``Observed``."""
@@ -240,7 +237,7 @@ class Encoded(Command, frozen=True):
 class Writes:
     """Takes all writes of a node. It accepts them once ``open`` has given it the steps of the features."""
 
-    def __init__(self, raft: Consensus, background: "Background") -> None:
+    def __init__(self, raft: Consensus, background: Background) -> None:
         self._raft = raft
         self._background = background
         self.receipts = Receipts(background)
@@ -369,10 +366,10 @@ class Writes:
         at_once_count: int,
         is_last: Callable[[Result], bool] = lambda result: False,
         *,
-        plan: "RolloutPlan | None" = None,
+        plan: RolloutPlan | None = None,
         label: Label | None = None,
         warnings: list[str] | None = None,
-        key_edits: "tuple[KeyEdit, ...]" = (),
+        key_edits: tuple[KeyEdit, ...] = (),
         objections: Sequence[Objection] = (),
     ) -> list[Result]:
         """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
@@ -417,7 +414,7 @@ class Writes:
         await self._check_all(commands, "client", request, objections=objections)
 
     async def find_objections(
-        self, command: Command, request: Request, plan: "RolloutPlan | None" = None, known: Sequence[Objection] = ()
+        self, command: Command, request: Request, plan: RolloutPlan | None = None, known: Sequence[Objection] = ()
     ) -> list[Objection]:
         """Return the unconfirmed objections to a write, together with the known ones, and write nothing."""
         write = Write(command, "request", request, _ignore, iter(()), plan=plan, objections=tuple(known))
@@ -430,9 +427,9 @@ class Writes:
         self,
         command: Command,
         request: Request,
-        plan: "RolloutPlan | None" = None,
-        key_edits: "tuple[KeyEdit, ...]" = (),
-    ) -> "Forecast":
+        plan: RolloutPlan | None = None,
+        key_edits: tuple[KeyEdit, ...] = (),
+    ) -> Forecast:
         """Return whether a write changes anything, and the open changes that it meets. Call ``confirm`` first.
 
         Raises:
@@ -448,9 +445,9 @@ class Writes:
         commands: Iterable[Command],
         origin: Origin,
         request: Request | None,
-        plan: "RolloutPlan | None" = None,
+        plan: RolloutPlan | None = None,
         label: Label | None = None,
-        key_edits: "tuple[KeyEdit, ...]" = (),
+        key_edits: tuple[KeyEdit, ...] = (),
         objections: Sequence[Objection] = (),
     ) -> list[Write]:
         writes: list[Write] = []

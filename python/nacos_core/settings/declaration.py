@@ -11,7 +11,7 @@ from msgspec.structs import replace
 class Option(msgspec.Struct, frozen=True):
     """One option of the command line, the environment and the file."""
 
-    group: "Group"
+    group: Group
     parse: Callable[[object], Any]
     metavar: str
     """Empty: the option takes no value."""

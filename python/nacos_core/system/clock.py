@@ -10,7 +10,7 @@ overdue by the change.
 
 import time
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.uptime import Uptime
@@ -19,7 +19,7 @@ CLOCK_STEP_MS_MIN: Final = 100
 """Smaller differences from the expected time are not treated as a step of the wall clock."""
 
 
-WallClock: TypeAlias = Callable[[], int]
+type WallClock = Callable[[], int]
 """Returns milliseconds since 1970."""
 
 

@@ -10,7 +10,7 @@ import stat
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Final, Protocol
 
 from nacos_core.common.optional_core import require_core
 from nacos_core.common.text_files import NotText, decode
@@ -26,7 +26,7 @@ DATA_KEY_FILE_BYTES_MAX: Final = 64 * 1024
 
 KEY_BYTES: Final = 32
 
-StoredKeys: TypeAlias = list[tuple[str, str | None]]
+type StoredKeys = list[tuple[str, str | None]]
 """Names of files, each with the id of a key that it needs, or with None for plain text."""
 
 
@@ -55,12 +55,12 @@ def open_keyring(file: Path | None) -> Keyring | None:
     return None if file is None else Keyring(file)
 
 
-def load_keys(file: Path) -> "DataKeys":
+def load_keys(file: Path) -> DataKeys:
     """Return the keys of a file. Raise SettingsError if it cannot be used."""
     return build_keys(read_secrets(file))
 
 
-def build_keys(secrets: list[bytes]) -> "DataKeys":
+def build_keys(secrets: list[bytes]) -> DataKeys:
     """Return the keys with these bytes. Raise CoreMissing without the core, which derives their ids."""
     require_core("a key file")
     from nacos_core._core import DataKeys

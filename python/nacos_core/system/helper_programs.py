@@ -87,7 +87,7 @@ class HelperProgram:
         self.first_line = _encode_sources(module)
         """The input of a process must begin with this."""
 
-    async def start(self, open_process: "OpenProcess", limits: Limits) -> "trio.Process":
+    async def start(self, open_process: OpenProcess, limits: Limits) -> trio.Process:
         """Start a process for many requests. The caller sends ``first_line`` with the first one."""
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
         return await open_process(self._build_command(limits), **pipes, **PLATFORM.apart_from_terminal)
@@ -117,7 +117,7 @@ class HelperProgram:
         return [sys.executable, "-P", "-c", _LOADER, *arguments]
 
 
-async def _kill(process: "trio.Process") -> None:
+async def _kill(process: trio.Process) -> None:
     process.kill()
 
 

@@ -42,7 +42,7 @@ class Identity(msgspec.Struct, frozen=True):
     """Of all other fields in the file. Versions before 0.4.0 drop it, and their logs have no witness."""
 
 
-def read_identity(storage: "Storage") -> Identity | None:
+def read_identity(storage: Storage) -> Identity | None:
     """Return the stored identity; None if there is no file.
 
     Raises:
@@ -66,7 +66,7 @@ def read_identity(storage: "Storage") -> Identity | None:
 
 
 def load_identity(
-    storage: "Storage", random_bytes: Callable[[int], bytes], *, is_log_empty: bool, wall_ms: int = 0
+    storage: Storage, random_bytes: Callable[[int], bytes], *, is_log_empty: bool, wall_ms: int = 0
 ) -> Identity:
     """Load the identity for the next start, or create a new one. It is durable when this returns.
 
@@ -85,7 +85,7 @@ def load_identity(
     return remember(storage, Identity(random_bytes(NODE_ID_BYTES).hex(), 1))
 
 
-def remember(storage: "Storage", identity: Identity, **changes: object) -> Identity:
+def remember(storage: Storage, identity: Identity, **changes: object) -> Identity:
     """Store and return the identity with other values of some fields. It is durable when this returns."""
     identity = msgspec.structs.replace(identity, **changes)
     identity = msgspec.structs.replace(identity, checksum=_compute_checksum(msgspec.to_builtins(identity)))
@@ -93,7 +93,7 @@ def remember(storage: "Storage", identity: Identity, **changes: object) -> Ident
     return identity
 
 
-def check_log_is_there(storage: "Storage", identity: Identity, *, is_log_empty: bool) -> None:
+def check_log_is_there(storage: Storage, identity: Identity, *, is_log_empty: bool) -> None:
     """Refuse to start if the log is missing.
 
     The node has lost its votes and acknowledged entries, so it must not continue under its id.

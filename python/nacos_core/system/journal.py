@@ -48,7 +48,7 @@ class Journal(ABC):
     loss: ClassVar[str]
     """The consequence of a failed write, for the log."""
 
-    def __init__(self, *, storage: "Storage", run_in_thread: "ThreadRunner", gather_seconds: float = 0.0) -> None:
+    def __init__(self, *, storage: Storage, run_in_thread: ThreadRunner, gather_seconds: float = 0.0) -> None:
         self._storage = storage
         self._run_in_thread = run_in_thread
         self._gather_seconds = gather_seconds
@@ -81,7 +81,7 @@ class Journal(ABC):
         """Return the batches that end each write."""
         return []
 
-    async def stored_keys(self) -> "StoredKeys":
+    async def stored_keys(self) -> StoredKeys:
         """See ``Holder.stored_keys``."""
         return [(name, key_id) for name, key_ids in self._key_ids.copy().items() for key_id in key_ids]
 

@@ -15,7 +15,7 @@ _DIGEST_KEY_FILE: Final = "digest.key"
 DIGEST_KEY_BYTES: Final = 16
 
 
-def load_or_create(storage: "Storage", name: str, bytes_count: int, random_bytes: Callable[[int], bytes]) -> bytes:
+def load_or_create(storage: Storage, name: str, bytes_count: int, random_bytes: Callable[[int], bytes]) -> bytes:
     """Load a key from a file, or create it. It is durable when this returns. No stored data may depend on the key."""
     try:
         if len(key := storage.read(name)) == bytes_count:
@@ -31,7 +31,7 @@ def load_or_create(storage: "Storage", name: str, bytes_count: int, random_bytes
 
 
 def load_digest_key(
-    storage: "Storage", cluster_secret: bytes | None, random_bytes: Callable[[int], bytes], *, is_alone: bool
+    storage: Storage, cluster_secret: bytes | None, random_bytes: Callable[[int], bytes], *, is_alone: bool
 ) -> bytes:
     """Return the key for the core's digests: the node's own, or the same on all members of a cluster."""
     if is_alone:

@@ -17,7 +17,7 @@ class OneLine(logging.Formatter):
         """Return the line with control characters escaped as in Python."""
         return to_line(super().formatMessage(record))
 
-    def formatException(self, ei: "logging._SysExcInfoType") -> str:
+    def formatException(self, ei: logging._SysExcInfoType) -> str:
         """Return the traceback, indented."""
         return to_lines(super().formatException(ei)).replace("\n", "\n  ")
 

@@ -131,7 +131,7 @@ class Caller:
             raise NotReached("request-failed", detail=type(error).__name__) from None
 
     async def _call(
-        self, method: str, url: "httpx2.URL", headers: dict[str, str], body: bytes, trace: object
+        self, method: str, url: httpx2.URL, headers: dict[str, str], body: bytes, trace: object
     ) -> Response:
         import httpx2
 
@@ -151,7 +151,7 @@ class Caller:
                     raise
 
 
-async def _read(response: "httpx2.Response") -> Response:
+async def _read(response: httpx2.Response) -> Response:
     body = b""
     try:
         async for chunk in response.aiter_raw():

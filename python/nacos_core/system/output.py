@@ -5,12 +5,10 @@ import os
 import stat
 import threading
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
-from typing import TYPE_CHECKING, Final, TextIO
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from typing import Final, TextIO
 
 WAITING_CHARACTERS_MAX: Final = 1024 * 1024
 """Above this size the oldest waiting lines are dropped, so the last ones before an exit stay."""

@@ -115,7 +115,7 @@ class RunningCluster:
             storage.found_cluster(member.node_id, configuration)
 
     @asynccontextmanager
-    async def open(self) -> "AsyncIterator[RunningCluster]":
+    async def open(self) -> AsyncIterator[RunningCluster]:
         """Run the cluster inside the block. At its start, all members serve clients."""
         async with run_cluster(self._settings, self._runtime_of) as self.nodes:
             for number in range(len(self._settings)):

@@ -17,18 +17,18 @@ import trio
 from nacos_core import _core
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NacosCoreError
+from nacos_core.server.context import Context
 from nacos_core.server.responses import JSON
 from nacos_core.server.writes import Step
 from nacos_core.settings import is_loopback
+from nacos_core.system.supervision import Starter
 from nacos_core.testing.faults import Fault
 from nacos_core.testing.requests import check_selection
+from nacos_core.testing.server import RunningNode
 from nacos_core.testing.traffic import Handlers, Traffic
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest, RequestShown
-    from nacos_core.server.context import Context
-    from nacos_core.system.supervision import Starter
-    from nacos_core.testing.server import RunningNode
 
 Given: TypeAlias = dict[str, Any]
 """Parameters of a request."""
@@ -70,20 +70,20 @@ class ControlledTraffic(Traffic):
         self.control = Control(self)
 
     def attach(
-        self, context: "Context", handlers: Handlers, nursery: "Starter", process_events: Callable[[], None]
+        self, context: Context, handlers: Handlers, nursery: Starter, process_events: Callable[[], None]
     ) -> list[Step]:
         """See ``Traffic.attach``."""
         steps = super().attach(context, handlers, nursery, process_events)
         receive = handlers[_core.RequestShown]
 
-        def receive_or_control(event: "RequestShown") -> None:
+        def receive_or_control(event: RequestShown) -> None:
             request = event.request
             if isinstance(request, _core.HttpRequest) and f"{request.path}/".startswith(f"{ROOT}/"):
                 nursery.start_soon(answer, request)
             else:
                 receive(event)
 
-        async def answer(request: "HttpRequest") -> None:
+        async def answer(request: HttpRequest) -> None:
             status, result = await self.control.handle(request)
             body = msgspec.json.encode(result) + b"\n"
             context.hub.connections.reply_http(request.connection, request.call, status, JSON, body)
@@ -104,7 +104,7 @@ class Control:
         self._numbers = count(1)
         self._waits = trio.CapacityLimiter(_WAITS_COUNT_MAX)
 
-    async def handle(self, request: "HttpRequest") -> tuple[int, object]:
+    async def handle(self, request: HttpRequest) -> tuple[int, object]:
         """Return status and result of a request."""
         if request.is_foreign or not _is_this_machine(request.headers.get("host", "")):
             return _fail(403, "web pages of other sites must not control this server")
@@ -122,7 +122,7 @@ class Control:
             _logger.exception("%s %s failed", request.method, request.path)
             return _fail(500, "unexpected error: see the log of the server")
 
-    async def _run(self, running: "RunningNode", method: str, path: str, given: Given) -> object:
+    async def _run(self, running: RunningNode, method: str, path: str, given: Given) -> object:
         faults = self._traffic.faults
         match (method, *path.removeprefix(ROOT).strip("/").split("/")):
             case "GET", "":
@@ -177,7 +177,7 @@ def _describe(number: int, fault: Fault) -> object:
     return {"id": number, "effect": fault.effect.name.lower(), "kind": fault.kind, "count": fault.count}
 
 
-def _read(request: "HttpRequest") -> Given:
+def _read(request: HttpRequest) -> Given:
     """Return the parameters of the query, the form and the JSON body.
 
     Raises:

@@ -4,12 +4,9 @@ from collections.abc import Callable, Iterator
 from enum import Enum, auto
 from threading import RLock
 from types import TracebackType
-from typing import TYPE_CHECKING, Final, Self
+from typing import Final, Self
 
-from nacos_core.testing.requests import check_selection
-
-if TYPE_CHECKING:
-    from nacos_core.testing.requests import Request
+from nacos_core.testing.requests import Request, check_selection
 
 
 class Effect(Enum):
@@ -35,7 +32,7 @@ class Fault:
 
     def __init__(
         self,
-        faults: "Faults",
+        faults: Faults,
         effect: Effect,
         kind: str = "*",
         fields: dict[str, object] | None = None,
@@ -73,7 +70,7 @@ class Fault:
         """End the fault. Requests that it has delayed so far still wait for their time."""
         self._faults._remove(self)
 
-    def _applies_to(self, request: "Request | None") -> bool:
+    def _applies_to(self, request: Request | None) -> bool:
         if self._times is not None and self.count >= self._times:
             return False
         return request is None or request.matches(self.kind, self._fields)
@@ -162,7 +159,7 @@ class Faults:
         """
         return self._add(Effect.NO_LEADER, "*", {}, times=times)
 
-    def take(self, effects: frozenset[Effect], request: "Request | None" = None) -> Iterator[Fault]:
+    def take(self, effects: frozenset[Effect], request: Request | None = None) -> Iterator[Fault]:
         """Yield the faults that apply to a request, oldest first, and count each one when it is its turn."""
         for fault in self.active:
             with self._lock:

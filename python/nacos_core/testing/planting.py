@@ -9,11 +9,13 @@ import os
 import re
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.config_folders.reading import Seeds, address_of, describe, place_of
+from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.archive import ArchivedConfig
 from nacos_core.domain.naming.model import Instance
@@ -23,11 +25,7 @@ from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNames
 from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import type_of_name
-from nacos_core.seeds.reading import Seeds, address_of, describe, place_of
-from nacos_core.seeds.values import SeedValue, ValueKey
-
-if TYPE_CHECKING:
-    from nacos_core.node import Node
+from nacos_core.node import Node
 
 _logger = logging.getLogger(__name__)
 
@@ -39,10 +37,10 @@ class PlantingStep(NamedTuple):
 
     done: str
     """Description of the step, in the past tense."""
-    apply: Callable[["Node"], Awaitable[object]]
+    apply: Callable[[Node], Awaitable[object]]
 
 
-async def plant(node: "Node", seeds: Seeds) -> None:
+async def plant(node: Node, seeds: Seeds) -> None:
     """Create all start data in a new node.
 
     Raises:
@@ -88,11 +86,11 @@ def plan_changes(old: Seeds, new: Seeds) -> Iterator[PlantingStep]:
             yield PlantingStep(f"removed namespace {namespace}", partial(_propose, RemoveNamespace(namespace)))
 
 
-async def _propose(command: CreateNamespace | RemoveNamespace, node: "Node") -> None:
+async def _propose(command: CreateNamespace | RemoveNamespace, node: Node) -> None:
     await node._proposer.apply(command)
 
 
-async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
+async def _publish(key: Key, config: ArchivedConfig, node: Node) -> None:
     namespace, group, data_id = key
     await node.config.publish(
         data_id,
@@ -111,19 +109,19 @@ async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
     )
 
 
-async def _remove(key: Key, node: "Node") -> None:
+async def _remove(key: Key, node: Node) -> None:
     namespace, group, data_id = key
     await node.config.remove(data_id, group=group, namespace=namespace)
 
 
-async def _register(key: Key, instance: Instance, node: "Node") -> None:
+async def _register(key: Key, instance: Instance, node: Node) -> None:
     namespace, group, service = key
     fields = msgspec.structs.asdict(instance)
     del fields["instance_id"]
     await node.naming.register(service, namespace=namespace, group=group, **fields)
 
 
-async def _deregister(key: Key, instance: Instance, node: "Node") -> None:
+async def _deregister(key: Key, instance: Instance, node: Node) -> None:
     namespace, group, service = key
     ip, port, cluster = place_of(instance)
     await node.naming.deregister(
@@ -131,7 +129,7 @@ async def _deregister(key: Key, instance: Instance, node: "Node") -> None:
     )
 
 
-async def _set_value(key: ValueKey, value: SeedValue | None, node: "Node") -> None:
+async def _set_value(key: ValueKey, value: SeedValue | None, node: Node) -> None:
     """Set a value in a node, or remove it. A secret without a text gets a stand-in."""
     old = node.state_machine[Values].get(reference_of(*key))
     change = ValueChange(*key, None, old is not None and old.is_secret, (), old.current.revision if old else 0)

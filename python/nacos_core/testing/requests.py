@@ -13,10 +13,10 @@ from nacos_core.features.accounts.api import login
 from nacos_core.features.config.api import changes, listeners, queries, search
 from nacos_core.features.naming.api import catalog, instances, registration
 from nacos_core.node.features import ROUTES
+from nacos_core.server.endpoint import Endpoint
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
-    from nacos_core.server.endpoint import Endpoint
 
 
 OTHER: Final = "other"
@@ -28,7 +28,7 @@ KINDS: Final = (
 )
 """All kinds of requests, named after the methods of ``node.config``, ``node.naming`` and ``node.locks``."""
 
-_HTTP_KINDS: Final[dict["Endpoint", str]] = {
+_HTTP_KINDS: Final[dict[Endpoint, str]] = {
     queries.get_config_v1: "config.get",
     queries.get_config_v2: "config.get",
     queries.get_config_for_client: "config.get",
@@ -139,7 +139,7 @@ class Arrival(msgspec.Struct, frozen=True):
     client: str
 
 
-def read_http(sent: "HttpRequest", arrival: Arrival) -> Request:
+def read_http(sent: HttpRequest, arrival: Arrival) -> Request:
     """Return an HTTP request in the form for tests."""
     given = sent.parameters
     found = ROUTES.operations.get((sent.method, sent.path))
@@ -162,7 +162,7 @@ def read_http(sent: "HttpRequest", arrival: Arrival) -> Request:
     )
 
 
-def read_grpc(sent: "GrpcRequest", arrival: Arrival) -> Request:
+def read_grpc(sent: GrpcRequest, arrival: Arrival) -> Request:
     """Return a gRPC request in the form for tests."""
     try:
         body = msgspec.json.decode(sent.body, type=dict[str, Any])

@@ -4,25 +4,23 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.config_folders.reading import Seeds, Source
 from nacos_core.node import Node, run_node
 from nacos_core.node.background import Background
 from nacos_core.node.blocking_parts import ServerConfig, ServerLocks, ServerNaming
 from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.runtime import Runtime
-from nacos_core.seeds.reading import Seeds, Source
 from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock, wait_until_idle
+from nacos_core.testing.faults import Faults
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.planting import plant
+from nacos_core.testing.requests import Request
 from nacos_core.testing.sources import read_seeds
 from nacos_core.testing.traffic import Traffic
-
-if TYPE_CHECKING:
-    from nacos_core.testing.faults import Faults
-    from nacos_core.testing.requests import Request
 
 PASSWORD: Final = "nacos"
 """Default password of the user nacos."""
@@ -130,11 +128,11 @@ class ServerNode(WithBlockingClient):
         return f"http://{self.address}"
 
     @property
-    def requests(self) -> "list[Request]":
+    def requests(self) -> list[Request]:
         """Return the latest requests of clients, oldest first."""
         return self._traffic.requests
 
-    def wait_for(self, kind: str, *, timeout_seconds: float = 5.0, **fields: object) -> "Request":
+    def wait_for(self, kind: str, *, timeout_seconds: float = 5.0, **fields: object) -> Request:
         """Return the first request of this kind and with these fields, or wait until it arrives.
 
         Args:
@@ -147,7 +145,7 @@ class ServerNode(WithBlockingClient):
         return self._traffic.wait_for(kind, timeout_seconds=timeout_seconds, **fields)
 
     @property
-    def faults(self) -> "Faults":
+    def faults(self) -> Faults:
         """Return the faults, and the methods that add one."""
         return self._traffic.faults
 
@@ -163,7 +161,7 @@ class Server(ServerNode):
         """Return the id of a new namespace, for a test of its own."""
         return f"test-{next(self._running.namespace_numbers)}"
 
-    def for_test(self) -> "Server":
+    def for_test(self) -> Server:
         """Return an object for the same server whose default namespace is new."""
         return Server(self._background, self.namespace())
 
@@ -201,7 +199,7 @@ class Server(ServerNode):
 @contextmanager
 def server(
     *,
-    seeds: "Source | None" = None,
+    seeds: Source | None = None,
     port: int = 0,
     auth: bool = False,
     password: str = PASSWORD,

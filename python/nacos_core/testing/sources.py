@@ -3,8 +3,8 @@
 import os
 from collections.abc import Mapping
 
+from nacos_core.config_folders.reading import Seeds, Source, read_dict
 from nacos_core.errors import SettingsError
-from nacos_core.seeds.reading import Seeds, Source, read_dict
 
 
 def read_seeds(source: Source) -> Seeds:
@@ -17,6 +17,6 @@ def read_seeds(source: Source) -> Seeds:
         return read_dict(source)
     if not isinstance(source, str | os.PathLike):
         raise SettingsError(f"seeds must be a dict or the path of a folder, got {type(source).__name__}")
-    from nacos_core.seeds.folder import SeedFolder  # most tests have no folder, and start faster without it
+    from nacos_core.config_folders.folder import SeedFolder  # most tests have no folder, and start faster without it
 
     return SeedFolder(source).read()

@@ -5,38 +5,37 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import trio
 
 from nacos_core import _core, limits
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.errors import NotReady
+from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.accounts.commands import RotateSigningKey
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.node.features import ROUTES
+from nacos_core.replication.proposals import Confirm
 from nacos_core.server import responses
+from nacos_core.server.context import Context
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
 from nacos_core.server.response_styles import RequestError, style_of
 from nacos_core.server.writes import Step, Write, passes_no_batch
+from nacos_core.system.supervision import Starter
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
 
 if TYPE_CHECKING:
     from nacos_core._core import ConnectionClosed, ConnectionReady, PushAcknowledged, PushShown, RequestShown
-    from nacos_core.errors import NacosCoreError
-    from nacos_core.replication.proposals import Confirm
-    from nacos_core.server.context import Context
-    from nacos_core.system.supervision import Starter
 
 TRAFFIC_REQUESTS_COUNT_MAX: Final = 10_000
 """Number of requests that a server in a test remembers. The oldest ones are forgotten first."""
 
 
-Sent: TypeAlias = _core.HttpRequest | _core.GrpcRequest
-Handlers: TypeAlias = dict[type, Callable[[Any], None]]
+type Sent = _core.HttpRequest | _core.GrpcRequest
+type Handlers = dict[type, Callable[[Any], None]]
 
 _SHOWN_COUNT: Final = 30
 """Requests in the message of ``wait_for``."""
@@ -104,13 +103,13 @@ class Traffic:
             return found
 
     def attach(
-        self, context: "Context", handlers: Handlers, nursery: "Starter", process_events: Callable[[], None]
+        self, context: Context, handlers: Handlers, nursery: Starter, process_events: Callable[[], None]
     ) -> list[Step]:
         """Handle the events about requests. The node calls this when it is created."""
         self._node = _Interceptor(self, context, handlers, nursery, process_events)
         return [Step("faults", self._require_leader, passes_batch=passes_no_batch)]
 
-    def confirm(self, confirm: "Confirm", confirmed: "Callable[[NacosCoreError | None], None]") -> None:
+    def confirm(self, confirm: Confirm, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Refuse a linearizable read while there is no leader. The node calls this."""
         if any(self.faults.take(_WITHOUT_LEADER)):
             confirmed(NotReady("no leader could confirm the read, try again later"))
@@ -157,7 +156,7 @@ class Traffic:
     def _expire_tokens(self) -> None:
         self._attached_node().expire_tokens()
 
-    def _attached_node(self) -> "_Interceptor":
+    def _attached_node(self) -> _Interceptor:
         if self._node is None:
             raise RuntimeError("no node uses this object yet: pass it as Runtime(traffic=...)")
         return self._node
@@ -169,9 +168,9 @@ class _Interceptor:
     def __init__(
         self,
         traffic: Traffic,
-        context: "Context",
+        context: Context,
         handlers: Handlers,
-        nursery: "Starter",
+        nursery: Starter,
         process_events: Callable[[], None],
     ) -> None:
         self._traffic = traffic
@@ -240,7 +239,7 @@ class _Interceptor:
         for event in held:
             self._receive(event)
 
-    def _receive(self, event: "RequestShown") -> None:
+    def _receive(self, event: RequestShown) -> None:
         if self._holds_count:
             self._held.append(event)
             return
@@ -286,7 +285,7 @@ class _Interceptor:
 
     # --- pushes
 
-    def _push(self, event: "PushShown") -> None:
+    def _push(self, event: PushShown) -> None:
         push = self._describe(event)
         if event.type in _NO_NOTIFICATIONS:
             self._connections.send_shown(event.connection, event.type, event.body)
@@ -297,7 +296,7 @@ class _Interceptor:
         if not any(self._faults.take(_DROPPED_PUSHES, push)):
             self._connections.send_shown(event.connection, event.type, event.body)
 
-    def _describe(self, event: "PushShown") -> Request:
+    def _describe(self, event: PushShown) -> Request:
         """Return a push in the form of a request, so that the same fields select it."""
         client = self._clients.get(event.connection)
         namespace, group, name = event.key or ("", "", "")
@@ -314,15 +313,15 @@ class _Interceptor:
             operation=event.type,
         )
 
-    def _keeps_acknowledgement(self, event: "PushAcknowledged") -> bool:
+    def _keeps_acknowledgement(self, event: PushAcknowledged) -> bool:
         push = self._pushes.pop((event.connection, event.request_id), None)
         return push is None or not any(self._faults.take(_DROPPED_ACKNOWLEDGEMENTS, push))
 
-    def _connected(self, event: "ConnectionReady") -> bool:
+    def _connected(self, event: ConnectionReady) -> bool:
         self._clients[event.connection] = event
         return True
 
-    def _closed(self, event: "ConnectionClosed") -> bool:
+    def _closed(self, event: ConnectionClosed) -> bool:
         self._clients.pop(event.connection, None)
         return True
 

@@ -1,7 +1,5 @@
 """`make delivery`: real applications must be current after each event. See docs/development/chaos.md."""
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import signal

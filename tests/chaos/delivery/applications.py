@@ -1,16 +1,11 @@
 """Applications with real clients, and the records of their callbacks. Nothing here asks a server."""
 
-from __future__ import annotations
-
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Iterable, Mapping
+from pathlib import Path
 
 from chaos.delivery.clients import KINDS, write_spring_settings
 from harness import Client, instance
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-    from pathlib import Path
 
 FILES = ("first.yaml", "second.yaml", "third.yaml", "fourth.yaml", "fifth.yaml")
 SERVICES = ("orders", "stock", "database")

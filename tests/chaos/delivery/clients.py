@@ -1,12 +1,11 @@
 """The clients that the judge of delivery runs."""
 
-from __future__ import annotations
-
 import re
 import sys
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import yaml
 
@@ -18,10 +17,6 @@ import test_python
 import test_rust
 from harness import HERE, ClientKind
 from java_objects import NEWEST_SOURCES
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-    from pathlib import Path
 
 MANUAL = HERE.parents[1] / "docs" / "start" / "applications.md"
 

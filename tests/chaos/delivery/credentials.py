@@ -1,15 +1,12 @@
 """The planned changes of docs/guides/change-credentials.md, each with a killed leader in its middle."""
 
-from __future__ import annotations
-
 import secrets
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from chaos.security import USER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from chaos.delivery.site import Site
 
 

@@ -3,18 +3,15 @@
 Killed members start again after each verdict.
 """
 
-from __future__ import annotations
-
 import signal
 import threading
 import time
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from chaos.delivery.applications import FILES, content_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from chaos.delivery.site import Site
 
 ROUNDS = 4

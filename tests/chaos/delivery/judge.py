@@ -3,17 +3,14 @@
 `status` notifies clients again. So the judge asks it only about a known fault, and only after the promised time.
 """
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from chaos.delivery.applications import FILES, SERVICES, wait_current
+from chaos.delivery.applications import FILES, SERVICES, Application, wait_current
 
 if TYPE_CHECKING:
-    from chaos.delivery.applications import Application
     from chaos.delivery.site import Site
 
 PROMISED_S = 10.0

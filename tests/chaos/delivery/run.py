@@ -1,16 +1,13 @@
 """One run: a site, and one event after another."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from chaos.delivery import credentials, events
 from chaos.delivery.judge import judge
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from chaos.delivery.site import Site
 
     Event = Callable[[Site], Iterator[None]]

@@ -1,14 +1,13 @@
 """The site of a run: three members, a proxy, the applications, and the states that these should have."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import subprocess
 import time
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import count
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import nacos_core
 from chaos.delivery.applications import FILES, PROVIDERS, SERVICES, Application, State, content_of, wait_current
@@ -17,16 +16,10 @@ from chaos.security import Security
 from nacos_core.errors import NacosCoreError
 from support.cluster_process import ClusterProcess, is_running, wait_ready
 from support.forks import run_command
-from support.node_process import clean_environment
+from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-    from pathlib import Path
-
-    from support.node_process import NodeProcess
 
 _DEPLOYER = "deployer"
 _PERSISTENT = SERVICES[-1]

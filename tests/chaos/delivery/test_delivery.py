@@ -1,7 +1,5 @@
 """The short part of `make delivery`, the whole of it, and the rules of its judge."""
 
-from __future__ import annotations
-
 import sys
 from types import SimpleNamespace
 

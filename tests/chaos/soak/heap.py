@@ -1,7 +1,5 @@
 """The allocated bytes of a member. A leak first fills the free parts of the heap, so resident memory hides it."""
 
-from __future__ import annotations
-
 import re
 import signal
 from typing import TYPE_CHECKING

@@ -1,23 +1,20 @@
 """The needs of a member at one moment, and the rule by which they have levelled off."""
 
-from __future__ import annotations
-
 import os
 import re
 import statistics
 import time
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from chaos.memory import find_levels, read_own_mib
 from chaos.soak.heap import read_allocated_mib
-from nacos_core.features.memory.rules import CHATTER_BYTES_MAX
+from nacos_core.features.cluster.memory.rules import CHATTER_BYTES_MAX
 from support.cluster_process import ask, is_published, publish, read
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from support.node_process import NodeProcess
 
 MIB = 1024 * 1024

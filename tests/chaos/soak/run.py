@@ -1,16 +1,17 @@
 """One soak: an upgrade under traffic, then rounds of ordinary work. The first member is watched, and never killed."""
 
-from __future__ import annotations
-
 import time
 import traceback
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from pathlib import Path
+from typing import NamedTuple
 
 from chaos.applications import BOUNDS_S, Applications, build_applications
 from chaos.delivery.clients import USUAL_KINDS
 from chaos.delivery.run import play
+from chaos.delivery.site import Site as Delivery
 from chaos.delivery.site import build_clients, join_cluster
 from chaos.faults import Operator
 from chaos.judge import Judge
@@ -21,17 +22,10 @@ from chaos.soak import needs, traffic
 from chaos.soak.heap import WITH_HEAP_REPORT
 from support.changes import INSTANCE
 from support.cluster_process import wait_ready
-from support.ordinary_site import make_cluster, start_site
+from support.ordinary_site import Site, make_cluster, start_site
 from support.ports import free_ports
 from support.reviews import User
 from support.webhook_receiver import Receiver
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from chaos.delivery.site import Site as Delivery
-    from support.ordinary_site import Site
 
 ROUND_S = 20.0
 ROUNDS_PER_MOVE = 3

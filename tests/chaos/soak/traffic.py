@@ -1,7 +1,5 @@
 """The people and the short-lived programs of a soak. Each step checks its own result."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 import time

@@ -1,10 +1,10 @@
 """Administration goes on while members restart or freeze."""
 
-from __future__ import annotations
-
 import signal
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING
 
@@ -12,15 +12,11 @@ import pytest
 
 import nacos_core
 from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
-from support.cluster_process import wait_ready
+from support.cluster_process import ClusterProcess, wait_ready
 from support.commands import Commands
 from support.patience import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
 pytestmark = pytest.mark.thorough

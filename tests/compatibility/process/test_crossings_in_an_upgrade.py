@@ -5,7 +5,7 @@ from itertools import count, cycle
 
 from compatibility.process import test_rolling_upgrade
 from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, gauge, restart
-from features.changes.wire.crossings import OPEN_CHANGES, REFUSED, WRITES, Case, Site
+from features.changes.list.wire.crossings import OPEN_CHANGES, REFUSED, WRITES, Case, Site
 from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
 from support.cluster_process import wait_until
 
@@ -15,7 +15,7 @@ COMPARED_WITH_RELEASE = """
 import sys
 from nacos_core import cli
 from nacos_core.domain.releases import RELEASES
-from nacos_core.features.replicas.tasks import comparisons
+from nacos_core.features.cluster.replicas.tasks import comparisons
 comparisons.__version__ = RELEASES[-2]
 sys.exit(cli.main(sys.argv[1:]))
 """

@@ -1,12 +1,12 @@
 """The way back to the last release stays until the step that finishes the upgrade."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess
 import sys
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -20,20 +20,14 @@ from compatibility.process.test_rolling_upgrade import (
 )
 from features.config.process.test_change_messages import ADMIN, messages, publish
 from features.locks.wire.test_lock_owners import Owner
+from nacos_core.cli.cluster import command as cluster_tool
 from nacos_core.domain import releases
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.versions import VERSION
-from nacos_core.tools.cluster import command as cluster_tool
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.cluster_process import wait_for_log, wait_ready, wait_until
+from support.cluster_process import ClusterProcess, wait_for_log, wait_ready, wait_until
 from support.node_process import NodeProcess
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from support.cluster_process import ClusterProcess
 
 __all__ = ["pytestmark"]
 *_, LAST, OWN = releases.RELEASES

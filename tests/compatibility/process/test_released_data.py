@@ -1,7 +1,5 @@
 """Every version can open a data folder of the released version; `released/content.py` describes and creates it."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import json
@@ -17,7 +15,7 @@ import trio
 import nacos_core
 from nacos_core.domain.releases import OLDEST_VERSION
 from nacos_core.features.backup.restoration import restore
-from nacos_core.features.clocks.tasks import Timekeeper
+from nacos_core.features.cluster.clocks.tasks import Timekeeper
 from nacos_core.node import Node, run_node
 from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime

@@ -3,24 +3,20 @@
 NACOS_CORE_RELEASED is the path of an interpreter with that release. `make test-upgrade` installs it.
 """
 
-from __future__ import annotations
-
 import os
 import sys
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from released.content import differences, read, write
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.cluster_process import wait_ready, wait_until
+from support.cluster_process import ClusterProcess, wait_ready, wait_until
 from support.cluster_writers import Writers
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
 RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")

@@ -1,19 +1,15 @@
 """Statuses, codes and texts that the HTTP tests of Nacos 3.3 expect, and the differences in differences.md."""
 
-from __future__ import annotations
-
 import io
 import zipfile
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from support.node_thread import NodeThread
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 KEY = "dataId=a&groupName=G"
 INSTANCE = "serviceName=s&ip=10.0.0.1&port=80"

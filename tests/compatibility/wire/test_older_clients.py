@@ -1,17 +1,14 @@
 """Instance lists have the fields that clients of Nacos 1 and 2 need. The recordings come from those servers."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from support.wire import phrases
-from support.wire.client import call_http
+from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from support.node_thread import NodeThread
-    from support.wire.client import GrpcConnection
 
 RECORDED = json.loads((Path(__file__).parent / "answers" / "older_lists.json").read_text())
 

@@ -3,15 +3,14 @@
 Differences that are accepted for now are listed with a reason. A test fails if a listed difference no longer exists.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time
+from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -20,9 +19,6 @@ from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, call_http
 from support.wire.likeness import differences
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 ANSWERS = Path(__file__).parent / "answers"
 

@@ -1,9 +1,7 @@
 """Regression tests for errors of other servers that broke released clients."""
 
-from __future__ import annotations
-
 import hashlib
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -11,9 +9,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 def md5(content: str) -> str:

@@ -7,8 +7,7 @@ from urllib.parse import unquote
 import pytest
 
 from compatibility.boundaries import METHODS
-from nacos_core import limits
-from nacos_core.tools import cli
+from nacos_core import cli, limits
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.commands import Commands
 from support.node_thread import NodeThread

@@ -1,7 +1,5 @@
 """Departed owners: nothing is removed before the grace period or without a majority."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core import limits

@@ -1,7 +1,5 @@
 """Digests of instance lists. Equal lists have the same digest in any order; all other lists have different digests."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

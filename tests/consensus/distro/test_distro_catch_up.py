@@ -1,7 +1,5 @@
 """A member that was paused or cut off catches up before it removes anything."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core.consensus.distro.events import MembersListed, Sites

@@ -1,7 +1,5 @@
 """Replication of changes: the newest version wins on every node, and removals are kept as long as necessary."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core import limits

@@ -1,21 +1,15 @@
 """Broken links: messages take a detour through other members, and no list becomes shorter."""
 
-from __future__ import annotations
-
 from itertools import combinations
-from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
 
 from nacos_core.consensus.distro.events import Received, Receiving, Refusing
 from nacos_core.consensus.distro.members import Liveness
-from nacos_core.consensus.distro.messages import Changes, Heartbeat, Message, Relayed, Status
+from nacos_core.consensus.distro.messages import Changes, DistroMessage, Heartbeat, Message, Relayed, Status
 from nacos_core.consensus.distro.view import consistency
 from support.distro_cluster import Cluster
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.distro.messages import DistroMessage
 
 DETOUR_SECONDS = 5.0
 """The manual promises that changes arrive this soon after a link has broken."""

@@ -1,13 +1,9 @@
 """Initial loading: a restarted node never shows incomplete lists."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import pytest
 
 from nacos_core import limits
-from nacos_core.consensus.distro.effects import Serve
+from nacos_core.consensus.distro.effects import RequestPage, Serve
 from nacos_core.consensus.distro.events import MembersListed, PeersStopped, Received
 from nacos_core.consensus.distro.messages import (
     Changes,
@@ -27,9 +23,6 @@ from nacos_core.consensus.distro.timing import (
     Timing,
 )
 from support.distro_cluster import Cluster, Node
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.distro.effects import RequestPage
 
 LOAD = limits.DISTRO_LOAD_SECONDS
 

@@ -1,8 +1,6 @@
 """Repair of lost changes: comparisons find them, and only the differences are transferred."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 import msgspec
 import pytest
@@ -25,9 +23,6 @@ from nacos_core.consensus.distro.view import consistency
 from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.consensus.peers.protocol import PROTOCOL, Notify
 from support.distro_cluster import Cluster
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 VERIFY = limits.DISTRO_VERIFY_SECONDS
 

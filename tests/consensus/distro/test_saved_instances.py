@@ -1,11 +1,10 @@
 """A single node restores its ephemeral instances after a restart, until their grace period ends."""
 
-from __future__ import annotations
-
 import shutil
+from collections.abc import Awaitable, Callable
 from functools import partial
+from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
 
 import pytest
 import trio
@@ -20,10 +19,6 @@ from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.storage import Folder
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-    from pathlib import Path
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 GRACE_SECONDS = limits.DISTRO_ADDRESS_GRACE_SECONDS

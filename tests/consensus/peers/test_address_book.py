@@ -1,8 +1,7 @@
 """Members whose names lead nowhere or to other nodes: the address book, its file, and the Kubernetes API."""
 
-from __future__ import annotations
-
 import json
+from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
@@ -20,8 +19,6 @@ from nacos_core.system.storage import MemoryFiles
 from support.peers import MemoryNetwork, PeerNode, Question, connected, until
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from nacos_core.consensus.peers.network import Connection
 
 pytestmark = pytest.mark.usefixtures("autojump_clock")

@@ -1,7 +1,5 @@
 """Responsibility for addresses that send beats over HTTP: the core forwards requests and serves forwarded ones."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,9 +1,7 @@
 """Connections between members are encrypted with keys from the cluster secret."""
 
-from __future__ import annotations
-
+from collections.abc import Iterable
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -11,9 +9,6 @@ from nacos_core.consensus.peers.encryption import EncryptedNetwork
 from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.errors import HandshakeRefused
 from support.peers import SECRET, MemoryNetwork, Note, PeerNode, Question, start, until
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 SECRET_TEXT = b"a very secret note"
 

@@ -1,7 +1,5 @@
 """Member addresses and member lists."""
 
-from __future__ import annotations
-
 import re
 from itertools import permutations
 

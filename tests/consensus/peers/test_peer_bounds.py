@@ -1,12 +1,9 @@
 """Limits for slow, silent and faulty peers, over memory streams."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import pytest
 import trio
 import trio.testing
+from trio.testing import MockClock
 
 from nacos_core import limits
 from nacos_core.consensus.peers.addresses import PeerAddress
@@ -19,9 +16,6 @@ from nacos_core.errors import (
     PeerUnreachable,
 )
 from support.peers import MemoryNetwork, Note, PeerNode, Question, Reply, connected, until, warnings_of
-
-if TYPE_CHECKING:
-    from trio.testing import MockClock
 
 
 async def test_silent_connection_is_closed_after_the_time_limit(

@@ -1,7 +1,5 @@
 """Bytes from peers. Splitting them changes nothing, and no input raises an unexpected error."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

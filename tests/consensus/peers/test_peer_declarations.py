@@ -1,8 +1,6 @@
 """Members of different versions: the handshake with its version, and declared notices and questions."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 import msgspec
 import pytest
@@ -17,9 +15,6 @@ from nacos_core.consensus.peers.network import Connection
 from nacos_core.errors import CallRefused
 from nacos_core.replication.versions import VERSION
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 HELLO, CHALLENGE, PROOF, WELCOME = map(
     bytes.fromhex,

@@ -1,7 +1,5 @@
 """Mutual authentication of peers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

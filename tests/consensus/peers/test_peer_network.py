@@ -1,7 +1,5 @@
 """Peer connections over real sockets."""
 
-from __future__ import annotations
-
 import socket
 import struct
 

@@ -1,7 +1,5 @@
 """Frames that are written without a task, over real sockets with small buffers."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,12 +1,11 @@
 """Requests between nodes, over memory streams with a simulated clock."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest
 import trio
 import trio.testing
+from trio.testing import MockClock
 
 from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
 from nacos_core.errors import (
@@ -18,8 +17,6 @@ from nacos_core.errors import (
 from support.peers import MemoryNetwork, PeerNode, Question, Reply, connected
 
 if TYPE_CHECKING:
-    from trio.testing import MockClock
-
     from nacos_core.consensus.peers.handshake import Identity
 
 

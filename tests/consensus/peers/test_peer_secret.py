@@ -1,7 +1,5 @@
 """Loading and validation of the cluster secret."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

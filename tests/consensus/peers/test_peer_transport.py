@@ -1,14 +1,14 @@
 """Peer connections and messages, over memory streams with a simulated clock."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+import msgspec
 import pytest
 import trio
 import trio.testing
+from trio.testing import MockClock
 
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.back_off import PEER_BACK_OFF_SECONDS_MAX
@@ -23,9 +23,6 @@ from nacos_core.errors import (
 from support.peers import Event, MemoryNetwork, Note, PeerNode, Question, Reply, connected, start, until, warnings_of
 
 if TYPE_CHECKING:
-    import msgspec
-    from trio.testing import MockClock
-
     from nacos_core.consensus.peers.network import Connection
 
 

@@ -1,8 +1,7 @@
 """Nodes of a cluster crash, halt and restart while clients write; no acknowledged write is lost or repeated."""
 
-from __future__ import annotations
-
 import signal
+from collections.abc import Callable
 from contextlib import closing
 from http.client import HTTPConnection
 from typing import TYPE_CHECKING
@@ -11,6 +10,7 @@ from urllib.parse import urlencode
 import pytest
 
 from support.cluster_process import (
+    ClusterProcess,
     follows,
     is_published,
     is_ready,
@@ -28,10 +28,6 @@ from support.sweeps import extent, part
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from support.cluster_process import ClusterProcess
-
     MakeCluster = Callable[..., ClusterProcess]
 
 

@@ -1,16 +1,17 @@
 """How clusters form and how nodes join later: member lists, lost data folders, changed addresses and secrets."""
 
-from __future__ import annotations
-
 import json
 import random
 import shutil
+from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools.cluster import command as cluster_tool
+from nacos_core.cli.cluster import command as cluster_tool
 from support.cluster_process import (
+    ClusterProcess,
     ask,
     free_ports,
     is_published,
@@ -24,10 +25,6 @@ from support.cluster_process import (
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
     MakeCluster = Callable[..., ClusterProcess]

@@ -3,9 +3,8 @@
 A busy machine can cause elections, so `simulation/test_elections.py` checks which faults must cause none.
 """
 
-from __future__ import annotations
-
 import os
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,8 +24,6 @@ from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.wire import phrases
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_process import NodeProcess
 
     Separate = Callable[..., NamespaceCluster]

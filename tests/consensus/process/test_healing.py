@@ -1,9 +1,7 @@
 """A member with a damaged folder heals itself, and until then helps nobody to forget a write."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -22,9 +20,6 @@ from support.damages import DAMAGES
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 def node_id(node: NodeProcess) -> str:

@@ -1,8 +1,6 @@
 """A running leader whose files are damaged continues from its memory."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -11,9 +9,6 @@ from nacos_core._core import Log
 from nacos_core.consensus.raft.machine import bootstrap
 from support.distro_nodes import Nodes, play
 from support.raft_cluster import Cluster, members
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 @pytest.mark.thorough

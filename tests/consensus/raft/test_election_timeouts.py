@@ -1,7 +1,5 @@
 """Election timeouts: as configured on a fast machine, and longer after observed pauses."""
 
-from __future__ import annotations
-
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX, WINDOW_SECONDS, ElectionTimeouts
 from nacos_core.consensus.raft.state import Timing
 

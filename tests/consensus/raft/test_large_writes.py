@@ -1,7 +1,5 @@
 """A large write keeps a busy machine from its other work. That must cause neither copies nor an election."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """Results for clients: writes, sessions and confirmation of reads (the thesis, chapter 6)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

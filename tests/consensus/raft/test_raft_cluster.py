@@ -4,8 +4,6 @@ Each server is a replica with a log on a simulated disk, which loses unsynced da
 the five properties in figure 3 of the Raft paper, and that no server forgets a vote.
 """
 
-from __future__ import annotations
-
 import msgspec
 from hypothesis import settings
 from hypothesis import strategies as st

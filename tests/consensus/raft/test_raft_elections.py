@@ -1,7 +1,5 @@
 """Elections, event by event (section 5.2 of the paper; the thesis, sections 3.10, 4.2.3, 6.2 and 9.6)."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core.consensus.raft.effects import Send

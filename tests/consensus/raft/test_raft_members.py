@@ -1,9 +1,5 @@
 """Membership, leadership transfer and linearizable reads, event by event (the thesis, chapters 3.10, 4 and 6.4)."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import pytest
 
 from nacos_core._core import Log
@@ -31,6 +27,7 @@ from nacos_core.consensus.raft.messages import (
     AppendEntries,
     Heartbeat,
     HeartbeatResponse,
+    Message,
     NotMember,
     ReadIndexRequest,
     ReadIndexResponse,
@@ -41,9 +38,6 @@ from nacos_core.consensus.raft.messages import (
 from nacos_core.consensus.raft.state import Role
 from support.raft_cluster import log_of, members
 from support.raft_machine import Server, a_follower, a_leader, a_server, an_established_leader, matches
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.raft.messages import Message
 
 ABC = ("a", "b", "c")
 D = Member("d", "d:8848", 9849, "joining")

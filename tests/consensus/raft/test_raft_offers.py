@@ -1,7 +1,5 @@
 """Followers that commit when they have synced, because they and the leader are a majority."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core._core import Log

@@ -1,7 +1,5 @@
 """Entries, commits and snapshots, event by event (sections 5.3, 5.4.2 and 7 of the paper)."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core._core import Log

@@ -1,7 +1,5 @@
 """Rules of Raft for random input: membership changes, sessions, messages, and machines with invalid input."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import Any
 

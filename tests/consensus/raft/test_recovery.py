@@ -1,7 +1,5 @@
 """Members that recover with the help of the leader: from an older copy of their log, or from a wrong state."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core._core import Log

@@ -1,9 +1,5 @@
 """Minimal reproductions of errors found by the simulation."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from nacos_core._core import Log, unpack
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, MemberChange, RemoveMember
 from nacos_core.consensus.raft.effects import Effect, Send, SendSnapshot
@@ -14,13 +10,11 @@ from nacos_core.consensus.raft.messages import (
     AppendResponse,
     Heartbeat,
     HeartbeatResponse,
+    Message,
     RequestVote,
     VoteResponse,
 )
 from support.raft_cluster import Cluster
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.raft.messages import Message
 
 TWO = Configuration.make("c", [Member("a", "a:1", 2), Member("b", "b:1", 2)])
 

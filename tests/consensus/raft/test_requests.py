@@ -1,9 +1,7 @@
 """Sessions forget old requests, but must decide like a model that forgets nothing. A restart must decide the same."""
 
-from __future__ import annotations
-
+from collections.abc import Sequence
 from itertools import chain
-from typing import TYPE_CHECKING
 
 import msgspec
 from hypothesis import given
@@ -17,9 +15,6 @@ from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from simulation.nodes.requests import Requests
 from support.raft_cluster import Words
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 NODES = ("a", "b", "c")
 NO_OP = b""

@@ -4,11 +4,9 @@ A line that begins with ``>`` is a command. Its expected output follows, up to t
 ``--rewrite-transcripts`` updates the files; review the difference. The methods of ``Story`` are the commands.
 """
 
-from __future__ import annotations
-
+from collections.abc import Callable, Iterator
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -16,9 +14,6 @@ from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, MemberChange, RemoveMember
 from nacos_core.consensus.raft.eras import find_first_term
 from support.raft_cluster import Cluster, Flight, Node, log_of, members
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 TRANSCRIPTS = sorted((Path(__file__).parent / "transcripts").glob("*.txt"))
 

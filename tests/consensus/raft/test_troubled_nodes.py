@@ -1,7 +1,6 @@
 """Raft in complete nodes, in simulated time: slow links, starts, damaged files, full disks and changes of members."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import pytest
@@ -16,8 +15,6 @@ from support.distro_nodes import NAMES, Nodes, play
 from support.slow import slow_after
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from nacos_core._core import Log
     from nacos_core.consensus.membership.driver import ClusterDriver
     from simulation.nodes.machine import Process

@@ -1,10 +1,9 @@
 """Pods of the Helm chart: they find each other, return with other addresses, and join and leave with the scale."""
 
-from __future__ import annotations
-
 import signal
 import threading
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -14,9 +13,6 @@ from support.cluster_writers import Writers
 from support.network_namespaces import require_namespaces
 from support.patience import PATIENCE_S
 from support.pods import Pods
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 SERVICE = "orders"
 INSTANCES = {"10.0.0.1", "10.0.0.2"}

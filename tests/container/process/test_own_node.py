@@ -1,25 +1,20 @@
 """Commands and the health check find the node of their container."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
-from nacos_core.tools.encryption import tls
-from nacos_core.tools.shared.own_node import find_own_node
+from nacos_core.cli.encryption import tls
+from nacos_core.cli.shared.own_node import find_own_node
 from support.cluster_process import wait_until
 from support.forks import run_command
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 CONTAINER = (sys.executable, "-m", "nacos_core.container")
 

@@ -1,8 +1,6 @@
 """Probes and the health check of the image tell a waiting member from one that serves clients."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -12,9 +10,6 @@ from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 @pytest.mark.thorough

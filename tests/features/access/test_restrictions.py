@@ -6,8 +6,8 @@ from nacos_core import _core
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.accounts.sessions import ENDED_PER_USER_MAX, EndedSessions
 from nacos_core.features.accounts.state import Accounts, Permission
-from nacos_core.features.backup.unmerged_comparison import infer_revocations, list_grants
-from nacos_core.features.backup.unmerged_list import Grants
+from nacos_core.features.cluster.unmerged.comparison import infer_revocations, list_grants
+from nacos_core.features.cluster.unmerged.lists import Grants
 from nacos_core.node.features import make_state_machine
 
 LIST = "/nacos/v1/ns/instance/list"

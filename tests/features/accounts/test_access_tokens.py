@@ -1,7 +1,5 @@
 """Access tokens as commands of the log, their roles, and their limits."""
 
-from __future__ import annotations
-
 import re
 
 import msgspec

@@ -1,10 +1,8 @@
 """Users, roles and permissions: commands of the log, and the resulting access checks of the core."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -40,9 +38,6 @@ from nacos_core.features.accounts.state import (
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.system.services import SerialRunner
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 NACOS = Administrator("nacos", "hash", b"key")
 READ_DEV = Permission("dev", "dev:*:*", "r")

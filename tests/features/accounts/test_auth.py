@@ -1,7 +1,5 @@
 """Passwords, tokens, and the credentials of requests."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac

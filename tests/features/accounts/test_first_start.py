@@ -1,7 +1,5 @@
 """Files on the disk after an interruption of the first start."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

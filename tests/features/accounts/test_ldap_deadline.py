@@ -1,7 +1,5 @@
 """A directory that accepts connections and then stays silent."""
 
-from __future__ import annotations
-
 import os
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, cast

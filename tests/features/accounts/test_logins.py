@@ -1,12 +1,11 @@
 """Many logins at once use all processors and a short queue."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -25,10 +24,6 @@ from nacos_core.features.accounts.tokens import Tokens
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 PROCESSORS = 6
 

@@ -1,7 +1,5 @@
 """Checks of the answers of an OpenID Connect provider."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 from urllib.parse import parse_qsl

@@ -1,7 +1,5 @@
 """Agent cards of all versions of A2A get one form that every client decodes."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,29 +1,26 @@
 """``nacos-core ai`` against a node."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import sys
-from typing import TYPE_CHECKING, TypeAlias
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core.cli.ai import command as ai
 from nacos_core.client.resources import RemoteResource
 from nacos_core.domain.ai import archives
-from nacos_core.tools.ai import command as ai
 from support import stopped
 from support.ai_samples import PACKAGE
 from support.node_thread import NodeThread
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
     import nacos_core.testing
 
-Run: TypeAlias = "Callable[..., str]"
+type Run = Callable[..., str]
 SKILL = b"---\nname: pdf\ndescription: Reads\nversion: 1.2\n---\nOld\n"
 
 

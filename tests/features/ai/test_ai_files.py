@@ -1,16 +1,11 @@
 """The files that ``ai publish`` takes from a folder."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from nacos_core.client.administration.ai_files import Selection
 from nacos_core.errors import InvalidParameter, SettingsError
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 @pytest.fixture(autouse=True)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.changes.review.state import Reviews
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.forks import run_command
 from support.node_thread import NodeThread

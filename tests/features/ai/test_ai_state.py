@@ -1,11 +1,9 @@
 """The replicated state of the AI registry: conflicts, limits, snapshots, and clusters."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -22,11 +20,9 @@ from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
 from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, Outcome, encode, read_outcome
+from nacos_core.replication.state_machine import StateMachine
 from support.patience import PATIENCE_S
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
 
 
 def a_machine() -> StateMachine:

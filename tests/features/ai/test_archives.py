@@ -1,7 +1,5 @@
 """Uploaded archives: the forms that packing programs write, and those that must be refused."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import stat

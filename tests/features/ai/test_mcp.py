@@ -1,9 +1,7 @@
 """MCP servers: commands of the log, and the index by name."""
 
-from __future__ import annotations
-
+from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -18,20 +16,16 @@ from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, address_of, read_release, select_tools
 from nacos_core.features.ai.servers import MCP, id_of
+from nacos_core.features.ai.state import Resource
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.state_machine import StateMachine
 from support.patience import PATIENCE_S
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from nacos_core.features.ai.state import Resource
-    from nacos_core.replication.state_machine import StateMachine
 
 AUTHOR = Actor("ann", "10.0.0.1", 1_797_557_691_000)
 

@@ -1,7 +1,5 @@
 """Listing the tools of an MCP server: cases that would be slow in a complete node."""
 
-from __future__ import annotations
-
 import gc
 from typing import TYPE_CHECKING, Any, cast
 

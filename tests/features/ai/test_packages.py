@@ -1,7 +1,5 @@
 """The front matter of skills, as people and editors write it."""
 
-from __future__ import annotations
-
 import pytest
 
 from nacos_core.domain.ai.packages import Heading, complete_front_matter, normalize_version, read_front_matter

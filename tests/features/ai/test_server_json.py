@@ -1,7 +1,5 @@
 """Conversion of the ``server.json`` of the MCP registry."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

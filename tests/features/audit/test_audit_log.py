@@ -1,10 +1,8 @@
 """The audit log of a node: files of limited size, and searches in them."""
 
-from __future__ import annotations
-
 import errno
 import json
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -16,12 +14,8 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.naming import changes
 from nacos_core.features.naming.commands import ChangeMetadata
+from nacos_core.replication import commands
 from nacos_core.system.storage import Folder
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from nacos_core.replication import commands
 
 LAST = 2**63
 

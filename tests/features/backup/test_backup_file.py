@@ -1,19 +1,14 @@
 """The file format of backups: every damaged or missing byte is detected."""
 
-from __future__ import annotations
-
 import io
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import msgspec
 import pytest
 
 from nacos_core.domain.backups import BackupRefused, Description, verify
 from nacos_core.features.backup import file_format
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 STATE = bytes(range(256)) * 8 + b"port: 80\n" * 50
 DESCRIPTION = Description(

@@ -1,14 +1,12 @@
 """``nacos-core backup`` with servers that fail during the transfer, and failures while a backup is restored."""
 
-from __future__ import annotations
-
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from threading import Event, Thread
-from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -25,14 +23,8 @@ from nacos_core.features.backup import file_format, folder, restoration
 from nacos_core.features.backup.restoration import RestorationFailed, restore
 from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX, Backups
 from nacos_core.node.backup_content import BackupContent
-from nacos_core.system.storage import LOG_FOLDER
+from nacos_core.system.storage import LOG_FOLDER, Folder
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
-    from nacos_core.system.storage import Folder
 
 CREATED = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
 STATE = bytes(1000)

@@ -1,7 +1,5 @@
 """A new era holds schedules and rollouts, and gives out no id of the former primary."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -9,12 +7,12 @@ import trio
 
 from features.backup.test_restored_copy import OPTIONS, RESUME, post
 from nacos_core.errors import CommandRefused
+from nacos_core.features.changes.review.commands.authoring import SaveRequest
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.rollouts.state import Rollouts
+from nacos_core.features.cluster.sites.held_work import list_open_work
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.review.commands.authoring import SaveRequest
-from nacos_core.features.review.commands.decisions import ApproveRequest
-from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts.state import Rollouts
-from nacos_core.features.sites.held_work import list_open_work
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import encode
 from nacos_core.replication.era_ids import ERA_IDS, skip_to_era

@@ -1,8 +1,7 @@
 """A restored copy does nothing in the name of the original until someone allows it."""
 
-from __future__ import annotations
-
 from datetime import timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -18,14 +17,12 @@ from nacos_core.consensus.raft.configuration import (
     ResumeCopy,
 )
 from nacos_core.features.backup.copies import find_paused
-from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.changes.rollouts.state import Rollouts
 from support.skipping_nodes import HOUR_MS, Machine, copy, kinds, on_machine, schedule
 from support.webhook_receiver import Receiver
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from nacos_core.node import Node
 
 RESUME = "core/cluster/resume"

@@ -5,7 +5,7 @@ import pytest
 
 from nacos_core._core import Hub
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, build_reversals, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory

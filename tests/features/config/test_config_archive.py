@@ -1,14 +1,12 @@
 """Archives of configurations: metadata, and refused files."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import random
 import traceback
 import tracemalloc
 import zipfile
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 from hypothesis import given
@@ -23,9 +21,6 @@ from nacos_core.domain.config.archive import (
     ArchiveRefused,
 )
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 def zipped(*entries: tuple[str, bytes]) -> bytes:

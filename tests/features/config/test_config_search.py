@@ -1,10 +1,9 @@
 """Searches over 100,000 configurations run in slices, so that other tasks can run."""
 
-from __future__ import annotations
-
 import gc
 import json
 import weakref
+from collections.abc import Callable
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -16,20 +15,18 @@ from nacos_core.errors import AlreadyExists
 from nacos_core.features.config import copies
 from nacos_core.features.config.api import archives
 from nacos_core.node.features import ROUTES
+from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Consensus
 from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
+from nacos_core.server.context import Context
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.writes import Step, Write, Writes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from trio.testing import MockClock
 
     from nacos_core._core import HttpRequest
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Consensus
-    from nacos_core.server.context import Context
 
 COUNT = 100_000
 SEARCH, EXPORT, IMPORT = (

@@ -1,7 +1,5 @@
 """Validation of configurations. The texts are those of recorded answers, or of the source of Nacos."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

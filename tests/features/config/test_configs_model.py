@@ -1,7 +1,5 @@
 """The configuration store compared with a dictionary, and the validation rules of the configuration service."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from typing import Any

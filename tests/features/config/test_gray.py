@@ -1,8 +1,6 @@
 """Gray releases: parameters of a publication, and effects of the commands."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -25,9 +23,7 @@ from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, R
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.state_machine import StateMachine
 
 KEY = ("public", "G", "a.yaml")
 BETA = ("beta", 2147483647, "beta", "10.0.0.1")

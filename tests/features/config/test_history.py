@@ -1,9 +1,7 @@
 """History of configurations: events, trimming, and snapshots. It is part of the replicated state."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -11,17 +9,14 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NotReady
+from nacos_core.features.cluster.memory.tasks.history import run_retention
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
-from nacos_core.features.memory.tasks.history import run_retention
 from nacos_core.node.features import ROUTES, make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
 from nacos_core.settings import load
 from support.skipping_nodes import Machine, on_machine
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
 
 KEY = ("public", "DEFAULT_GROUP", "a.yaml")
 OTHER = ("public", "DEFAULT_GROUP", "b.yaml")

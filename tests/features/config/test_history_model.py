@@ -1,7 +1,5 @@
 """Configuration history compared with a model, also after a restart from a snapshot."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import msgspec

@@ -1,7 +1,5 @@
 """Messages of changes in the replicated state, and in a cluster with an older member."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -10,13 +8,12 @@ import pytest
 from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.node.features import make_state_machine
-from nacos_core.replication.commands import encode
+from nacos_core.replication.commands import Command, encode
+from nacos_core.replication.state_machine import StateMachine
 from replication.test_state_machine import KEY, a_hub, as_run
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.state_machine import StateMachine
 
 PUBLISH = PublishConfig(*KEY, b"1", "text")
 GRAY = PublishGray(*KEY, "g", 0, "percent", "5", b"2", "")

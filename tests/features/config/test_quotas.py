@@ -1,10 +1,8 @@
 """Quotas of configurations: commands of the log, and settings."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -22,12 +20,9 @@ from nacos_core.features.config.quotas import Quota, QuotaDefaults, Quotas
 from nacos_core.features.config.tasks.quotas import QUOTA_CHECK_SECONDS, QuotaSettings
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
 from nacos_core.settings import Settings
 from support.pieces import ImmediateRunner
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
 
 ENFORCED = SetQuotaDefaults(True, 6, 3, 10)
 

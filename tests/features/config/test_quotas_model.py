@@ -1,7 +1,5 @@
 """Counts and quotas of configurations compared with a simple model."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,14 +1,13 @@
 """Validation of contents against the JSON Schema of their configuration, in a separate process."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal
 import socket
 import sys
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -23,15 +22,11 @@ from nacos_core.formats.validation.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_S
 from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
+from nacos_core.replication.commands import Command
 from nacos_core.server.writes import Write
 from nacos_core.settings import Settings
+from nacos_core.system.services import OpenProcess
 from support.skipping_nodes import Machine, on_machine
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
-
-    from nacos_core.replication.commands import Command
-    from nacos_core.system.services import OpenProcess
 
 PORT = json.dumps(
     {"type": "object", "properties": {"port": {"type": "integer", "maximum": 65535}}, "required": ["port"]}

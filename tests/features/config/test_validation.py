@@ -1,12 +1,11 @@
 """Validation of contents against their type, without delaying other requests."""
 
-from __future__ import annotations
-
 import json
 import logging
 import sys
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -20,9 +19,6 @@ from nacos_core.formats.validation.schema import TYPES
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings, load
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
 
 RIGHT = {
     "json": ['{"a": [1, "ü", null]}', "1", "[" * 500 + "]" * 500],

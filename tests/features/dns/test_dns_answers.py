@@ -1,10 +1,8 @@
 """Responses to DNS queries."""
 
-from __future__ import annotations
-
 from collections import Counter
+from collections.abc import Callable
 from ipaddress import ip_address
-from typing import TYPE_CHECKING
 
 import dns.flags
 import dns.message
@@ -26,9 +24,6 @@ from nacos_core.features.dns.answers import (
 )
 from nacos_core.features.dns.names import address_label, read_address_label
 from nacos_core.features.naming.changes import Selector, UpdateService, write_change
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 NOW_MS = 1_700_000_000_000
 

@@ -1,7 +1,5 @@
 """DNS queries over real sockets."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import AsyncExitStack
 from types import SimpleNamespace

@@ -1,8 +1,6 @@
 """Data keys in the embedded API."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 import trio
@@ -14,9 +12,6 @@ from nacos_core.features.encryption import tasks
 from nacos_core.system.data_keys import format_secrets
 from support.patience import PATIENCE_S
 from support.skipping_nodes import Machine, on_machine
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 async def wait_encrypted(node: nacos_core.Node) -> None:

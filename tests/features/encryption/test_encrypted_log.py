@@ -1,19 +1,14 @@
 """The encrypted log: crashes in every phase, nonces, wrong keys, and changed bytes."""
 
-from __future__ import annotations
-
 import shutil
 import struct
 import zlib
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from nacos_core._core import DataKeys, Log, LogCorrupt, LogError, LogKeyMissing, SimulatedDisk
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 OLD, NEW, BOTH = DataKeys([b"o" * 32]), DataKeys([b"n" * 32]), DataKeys([b"n" * 32, b"o" * 32])
 HEADER_BYTES = 512

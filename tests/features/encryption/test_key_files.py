@@ -1,24 +1,19 @@
 """Key files, `nacos-core key new|rotate`, and encrypted backup files."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import os
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from nacos_core._core import DataKeys
+from nacos_core.cli.encryption import key
 from nacos_core.domain.backups import BackupRefused, Description
 from nacos_core.errors import SettingsError
 from nacos_core.features.backup import file_format, folder
 from nacos_core.system.data_keys import load_keys, read_secrets
-from nacos_core.tools.encryption import key
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 SECRET = bytes(range(100, 132))
 LINE = base64.b64encode(SECRET).decode()

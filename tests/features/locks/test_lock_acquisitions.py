@@ -1,7 +1,5 @@
 """A release frees only the acquisition of its own connection."""
 
-from __future__ import annotations
-
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
 
 

@@ -1,7 +1,5 @@
 """Locks with owners: counts, the queue, copies of requests, and lost connections."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import given, settings

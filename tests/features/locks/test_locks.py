@@ -1,8 +1,6 @@
 """Distributed locks: commands, validation and expiry."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import AsyncIterator
 
 import msgspec
 import pytest
@@ -19,9 +17,6 @@ from nacos_core.features.locks.tasks import LOCKS_EXPIRED_COUNT, run_lock_expiry
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, Outcome, read_outcome
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
 
 HELD_MS = 3000
 

@@ -4,8 +4,6 @@ The leader may remove expired locks at any time. The model does not know about t
 visible.
 """
 
-from __future__ import annotations
-
 import msgspec
 from hypothesis import settings
 from hypothesis import strategies as st

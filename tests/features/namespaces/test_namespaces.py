@@ -1,9 +1,6 @@
 """Namespaces: commands of the log, and rules for names."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -17,9 +14,7 @@ from nacos_core.features.namespaces.state import Namespace, Namespaces
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, Outcome, read_outcome
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.state_machine import StateMachine
 
 
 def a_machine() -> StateMachine:

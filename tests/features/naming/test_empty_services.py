@@ -1,7 +1,5 @@
 """Services without instances are removed after the configured time."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 import trio.testing

@@ -1,7 +1,5 @@
 """Schedule of health checks, and their effect on instances."""
 
-from __future__ import annotations
-
 from math import inf
 
 import msgspec

@@ -1,11 +1,10 @@
 """Health checks of one node, in simulated time and over memory streams."""
 
-from __future__ import annotations
-
 import errno
 import random
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -21,15 +20,9 @@ from nacos_core.features.naming.tasks import health
 from nacos_core.features.naming.tasks.health import HEALTH_CONNECT_SECONDS, HEALTH_LOOK_SECONDS, HealthChecks
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import read_outcome
-from nacos_core.system.networks import NotAllowed
+from nacos_core.replication.commands import Command, read_outcome
+from nacos_core.system.networks import Address, NotAllowed
 from nacos_core.system.supervision import Supervisor
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
-
-    from nacos_core.replication.commands import Command
-    from nacos_core.system.networks import Address
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 

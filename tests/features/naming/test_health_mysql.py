@@ -1,12 +1,10 @@
 """Invalid responses of a MySQL server are failed checks."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import threading
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -16,9 +14,6 @@ from nacos_core.features.naming.tasks import health_mysql
 from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from nacos_core.system.networks import NotAllowed
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 pytest.importorskip("pymysql")
 

@@ -1,8 +1,7 @@
 """After a restart of a node, the console shows that instances are only kept until their clients return."""
 
-from __future__ import annotations
-
 import json
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import trio
@@ -18,8 +17,6 @@ from consensus.distro.test_saved_instances import (
 )
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     import nacos_core
 
 

@@ -7,7 +7,7 @@ import trio
 
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
-from nacos_core.features.clocks.tasks import Timekeeper
+from nacos_core.features.cluster.clocks.tasks import Timekeeper
 from support.distro_nodes import NAMES
 from support.rollout_fleet import story
 

@@ -1,8 +1,6 @@
 """Metadata as part of the replicated state: the same on every node, kept in snapshots, and dropped some time after what
 it belongs to is gone."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -33,13 +31,12 @@ from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersis
 from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS, METADATA_SCAN_SECONDS, run_metadata_expiry
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.commands import Command, Outcome, read_outcome
+from nacos_core.replication.proposals import Complete
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
 
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 NAME = InstanceName("10.0.0.1", 80, "DEFAULT")

@@ -1,9 +1,8 @@
 """Persistent instances are replicated by the log, and do not depend on the ephemeral instances of a node."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 import pytest
@@ -14,12 +13,7 @@ from nacos_core.features.naming.api import persistent
 from nacos_core.features.naming.commands import DeregisterPersistent
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
-from nacos_core.replication.commands import read_outcome
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from nacos_core.replication.commands import Command
+from nacos_core.replication.commands import Command, read_outcome
 
 SERVICE = ("public", "DEFAULT_GROUP", "orders")
 REGISTER = (

@@ -1,7 +1,5 @@
 """Switches: settings for all nodes, with the names of the protocol."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,14 +1,13 @@
 """Dashboard, alert rules and manual name only metrics that a server exports, and the manual explains all of them."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess
 import time
 from dataclasses import replace
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 import trio
@@ -21,9 +20,6 @@ from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.tools import need
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
 MONITORING = ROOT / "deploy" / "monitoring"

@@ -1,7 +1,5 @@
 """A request is traced from its client through log and replication to the pushes that it causes."""
 
-from __future__ import annotations
-
 import gc
 import http.server
 import json
@@ -9,12 +7,15 @@ import subprocess
 import sys
 import threading
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
 
 pytest.importorskip("opentelemetry.sdk")
+
+from collections.abc import Iterator
+from pathlib import Path
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.sdk.trace import Span
@@ -27,10 +28,6 @@ from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 from support.wire.payload import Payload
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 TRACE, PARENT = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 CONTEXT = {"traceparent": f"00-{TRACE}-{PARENT}-01"}

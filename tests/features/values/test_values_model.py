@@ -3,7 +3,7 @@
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, build_reversals, revision_of
 from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, PublishGrayTemplate, RemoveGray

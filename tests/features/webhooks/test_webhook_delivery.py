@@ -11,7 +11,7 @@ from standardwebhooks import Webhook
 
 from nacos_core.features.webhooks import changes
 from nacos_core.features.webhooks.tasks import delivery
-from nacos_core.server.standing import restarts
+from nacos_core.server.readiness import restarts
 from nacos_core.system.troubles import Trouble
 from support import stopped
 from support.cluster_process import wait_until

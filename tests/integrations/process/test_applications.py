@@ -1,7 +1,5 @@
 """Applications under gunicorn, gevent and uvicorn: settings, locks, calls and registration."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import signal
@@ -9,9 +7,11 @@ import subprocess
 import sys
 import threading
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -25,10 +25,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
 from support.web_applications import serve
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 pytestmark = pytest.mark.process
 

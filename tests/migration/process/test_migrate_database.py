@@ -1,27 +1,19 @@
 """``nacos-core migrate`` from a running MariaDB."""
 
-from __future__ import annotations
-
 import json
 import re
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import httpx
 import pymysql
+import pytest
 from pymysql.constants import CLIENT
 
 import nacos_core.testing
-from features.naming.process.test_health_mysql import database, pytestmark  # noqa: F401 - a fixture, and when it is skipped
+from features.naming.process.test_health_mysql import Database, database, pytestmark  # noqa: F401 - a fixture, and when it is skipped
 from migration.test_migrate_scripts import MYSQL_SCRIPTS, START
-from nacos_core.tools import migrate
+from nacos_core.cli import migrate
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    import pytest
-
-    from features.naming.process.test_health_mysql import Database
 
 KEY = "data_id varchar(255), group_id varchar(128), tenant_id varchar(128) default ''"
 TIMES = "gmt_create datetime default now(), gmt_modified datetime default now()"

@@ -6,13 +6,12 @@ next round. The seed determines the choices of the writers and the times of the 
 run as far as the timing of the system allows.
 """
 
-from __future__ import annotations
-
 import http.client
 import os
 import random
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -26,8 +25,6 @@ from support.wire import phrases
 from support.wire.client import HttpAnswer, ask_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_process import NodeProcess, StartNode
 
 WRITERS = 4

@@ -1,20 +1,14 @@
 """Resources of an idle node: its memory, and memory per idle connection."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
 
 import pytest
 
 from support.cluster_process import wait_until
-from support.node_process import COMMAND
+from support.node_process import COMMAND, StartNode
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import Closed, GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from support.node_process import StartNode
 
 IDLE_BYTES_MAX = 80 * 1024 * 1024
 """For the extension of the tests, which is larger. `make compare` measures the optimized one.

@@ -1,20 +1,15 @@
 """A forked process keeps neither the sockets nor the files of a node in its parent."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 import nacos_core
 from support.node_process import clean_environment
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 PROGRAM = """
 import os, signal, socket, sys, time

@@ -2,12 +2,12 @@
 acknowledges only durable writes.
 """
 
-from __future__ import annotations
-
 import http.client
 import resource
 import subprocess
 import sys
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -18,9 +18,6 @@ from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     from support.node_process import StartNode
 
 

@@ -1,7 +1,5 @@
 """A running node does not need the files of its package, because pip may replace them at any time."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -3,19 +3,14 @@
 The benchmark measures the duration of a slice; these tests count the work in it.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
-from typing import TYPE_CHECKING
+from types import ModuleType
 
 import pytest
 
 from nacos_core import _core
 from support.paths import ROOT
-
-if TYPE_CHECKING:
-    from types import ModuleType
 
 BENCHES = ROOT / "benches"
 COUNT = 5_000

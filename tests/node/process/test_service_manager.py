@@ -1,19 +1,16 @@
 """Notifications for systemd, received by a socket of the test instead of systemd."""
 
-from __future__ import annotations
-
 import signal
 import socket
+from pathlib import Path
 from typing import TYPE_CHECKING
+
+import pytest
 
 from nacos_core.system.service_manager import notify
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
-    import pytest
-
     from support.node_process import StartNode
 
 

@@ -1,23 +1,19 @@
 """Small runs of `nacos-load site` and `make site-bench` against real nodes."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import subprocess
 import sys
 import urllib.request
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from types import ModuleType
+from typing import Any
 from xml.etree import ElementTree
 
 import pytest
 
 from support.paths import ROOT
 from support.tools import need
-
-if TYPE_CHECKING:
-    from types import ModuleType
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
 

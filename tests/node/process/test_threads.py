@@ -1,7 +1,5 @@
 """A node with four threads gives the same results as one with a single thread."""
 
-from __future__ import annotations
-
 import random
 import threading
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """The oldest versions that pyproject.toml allows pass the tests of the code that uses them."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys
@@ -68,7 +66,7 @@ def find_tests() -> dict[str, list[Path]]:
         "server",
         "system",
         "testing",
-        "tools",
+        "cli",
     )
     files = [each for folder in folders for each in (ROOT / "tests" / folder).rglob("test_*.py")]
     return {name: [each for each in files if each.name == name] for name in " ".join(TESTS.values()).split()}

@@ -1,16 +1,15 @@
 """The wheel for any platform: the client and the commands work without the core, and without trio."""
 
-from __future__ import annotations
-
 import email
 import os
 import runpy
 import subprocess
 import sys
 import zipfile
+from collections.abc import Iterator
 from importlib.metadata import distribution
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import pytest
 from packaging.requirements import Requirement
@@ -20,9 +19,6 @@ from support.commands import Commands, Printed
 from support.node_process import NodeProcess, clean_environment
 from support.paths import ROOT
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 REMEDY = (
     "needs the Rust core, but this installation of nacos-core has only the client and the commands for a running "
@@ -147,7 +143,7 @@ def test_release_refuses_wheels_that_differ(
 LOAD_ALL = """
 import ast, importlib, pathlib, nacos_core
 root = pathlib.Path(nacos_core.__file__).parent
-for folder in ("client", "integrations", "migration", "seeds", "tools"):
+for folder in ("client", "integrations", "migration", "config_folders", "cli"):
     for path in sorted((root / folder).rglob("*.py")):
         name = ".".join(path.relative_to(root.parent).with_suffix("").parts).removesuffix(".__init__")
         functions = [it for it in ast.walk(ast.parse(path.read_text())) if hasattr(it, "returns")]

@@ -1,7 +1,5 @@
 """The source distribution and the wheel, which needs no Rust on the target machine."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -4,8 +4,6 @@ An operation is `ai`, `http` (the same service with prompts over HTTP) or `maint
 its `arguments`. Subscriptions send `{"event": "changed", "value": ...}`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os

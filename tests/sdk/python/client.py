@@ -1,7 +1,5 @@
 """The client program for `nacos-sdk-python` 2.x and 3.x, which have the same API; harness.py defines the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """The client program for the client of this package, with three operations; harness.py defines the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -3,8 +3,6 @@
 With only a port as its argument, this file is an MCP server with the tool `add`: over streamable HTTP, or stdio for 0.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

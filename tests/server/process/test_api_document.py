@@ -1,26 +1,20 @@
 """The OpenAPI document of a node is public, and no request that it allows breaks the node."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
 import subprocess
 import sys
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import httpx
 import pytest
 
 from support import api
 from support.fuzz_words import with_parameter_values
-from support.node_process import NodeProcess
+from support.node_process import NodeProcess, StartNode
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.node_process import StartNode
 
 CHECKS = "status_code_conformance,content_type_conformance,response_schema_conformance"
 EXAMPLES_COUNT = 5

@@ -1,7 +1,5 @@
 """A node with little memory, and one with a limit of requests per user."""
 
-from __future__ import annotations
-
 import socket
 import sys
 

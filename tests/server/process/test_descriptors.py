@@ -1,7 +1,5 @@
 """Connections of clients cannot use up the file descriptors that the node itself needs."""
 
-from __future__ import annotations
-
 import http.client
 import socket
 import sys

@@ -1,10 +1,8 @@
 """Floods of cheap HTTP/2 frames: the node closes the connection or handles the frames at little cost."""
 
-from __future__ import annotations
-
 import socket
+from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -12,9 +10,6 @@ from support.node_process import NodeProcess, log_lines
 from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection
 from support.wire.payload import Payload
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RESET, SETTINGS, PING, WINDOW, CONTINUATION = 0, 1, 3, 4, 6, 8, 9

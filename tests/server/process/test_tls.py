@@ -1,31 +1,26 @@
 """TLS of a node: both protocols, certificates of clients, and certificates that change while it runs."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import ssl
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import anyio
 import httpx
 import pytest
 
 import nacos_core
+from nacos_core.cli import doctor
+from nacos_core.cli.encryption import tls
+from nacos_core.cli.encryption.authority import create_authority, issue_certificate
 from nacos_core.client import Unreachable
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
-from nacos_core.tools import doctor
-from nacos_core.tools.encryption import tls
-from nacos_core.tools.encryption.authority import create_authority, issue_certificate
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 LIST = "/nacos/v1/ns/instance/list?serviceName=orders"
 

@@ -1,7 +1,5 @@
 """Large lists and configurations are compressed for the clients that take gzip, and only for them."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

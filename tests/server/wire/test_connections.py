@@ -1,15 +1,10 @@
 """The life of a gRPC connection: order of the setup, and data that the server removes on disconnect."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 DISCONNECT_TIMEOUT_S = 15.0
 """The server closes silent connections only after 20 s; a closed connection must be noticed earlier."""

@@ -1,7 +1,5 @@
 """The routes below another path than /nacos, and those at the root: the console of Nacos 3, bookmarks, metrics."""
 
-from __future__ import annotations
-
 from urllib.parse import urljoin
 
 import pytest

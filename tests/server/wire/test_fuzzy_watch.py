@@ -1,19 +1,14 @@
 """Fuzzy watches of Java 3.x clients (protocol/grpc.md sections 4.1 and 5.1)."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import GrpcConnection
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-    from pathlib import Path
-
 
 TOO_MANY_PATTERNS = 50310
 TOO_MANY_MATCHES = 50311

@@ -1,7 +1,5 @@
 """gRPC requests that no SDK sends: each gets the documented error, and the connection stays open if possible."""
 
-from __future__ import annotations
-
 import gzip
 import socket
 import zlib

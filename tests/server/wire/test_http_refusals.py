@@ -1,7 +1,5 @@
 """HTTP requests that no client sends: each gets its own status or a closed connection, without delay."""
 
-from __future__ import annotations
-
 import http.client
 import re
 import select

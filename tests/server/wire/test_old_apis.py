@@ -1,9 +1,7 @@
 """Old APIs can be switched off separately for clients, administrators and consoles; their paths then return 410."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -12,9 +10,6 @@ from support import api
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 DisabledApi = tuple[Audience, NodeThread]
 """The audience whose API is off, and the node."""

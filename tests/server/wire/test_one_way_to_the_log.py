@@ -1,10 +1,9 @@
 """Every write passes the stages of its origin in order, and no entry reaches the log in another way."""
 
-from __future__ import annotations
-
+from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -13,7 +12,7 @@ from features.locks.wire.test_locks_over_grpc import operation
 from nacos_core import Settings
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import ConfigRefused
-from nacos_core.node import run_node
+from nacos_core.node import Node, run_node
 from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
 from nacos_core.server.feature import Feature
@@ -24,12 +23,6 @@ from support.patience import PATIENCE_S
 from support.reviews import CONFIG, User, upload_of
 from support.wire import phrases
 from support.wire.client import GrpcConnection
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable, Iterable
-
-    from nacos_core.node import Node
-
 
 WAYS = {
     "request": "age secrets objections steps review traces faults protections validation confirmation orphans "

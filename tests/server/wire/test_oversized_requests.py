@@ -3,8 +3,6 @@
 The JSON of these requests is cut off, so a node that decoded it would answer with a syntax error.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,6 @@
 """Page size, total count and last page of all paged lists."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -10,8 +9,6 @@ from support.wire import phrases
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_thread import NodeThread
 
     Fill = Callable[[NodeThread, str, int], dict[str, str]]

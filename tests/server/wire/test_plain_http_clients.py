@@ -1,8 +1,7 @@
 """HTTP as curl, browsers, probes, load balancers and monitoring send it."""
 
-from __future__ import annotations
-
 import socket
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -11,8 +10,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from support.node_thread import NodeThread
 
 PROBES = [

@@ -1,7 +1,5 @@
 """Plain publications go to the log in batches, with the same commands, checks and answers as one by one."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from contextlib import asynccontextmanager
@@ -12,7 +10,7 @@ import trio
 
 from nacos_core import Settings
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.features.memory import feature as memory
+from nacos_core.features.cluster.memory import feature as memory
 from nacos_core.node import run_node
 from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime

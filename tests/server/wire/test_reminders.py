@@ -1,7 +1,5 @@
 """Listeners that stay behind are reminded, clients that do not listen again are woken, and the rest is named."""
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import ExitStack
 

@@ -4,8 +4,6 @@ Nagle's algorithm (RFC 896) delays the second part until the server acknowledges
 acknowledgement (RFC 9293 section 3.8.6.3), which waits for data to send with it, takes about 40 ms.
 """
 
-from __future__ import annotations
-
 import socket
 import sys
 import time

@@ -1,11 +1,9 @@
 """Successful responses of all GET endpoints have the schemas of the API document."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import re
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 from openapi_schema_validator import OAS31Validator
@@ -16,9 +14,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.reviews import Team
 from support.wire.client import HttpAnswer, ask_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 NAMESPACE, GROUP = "schemas", "g"
 PLACE = {"namespaceId": NAMESPACE, "groupName": GROUP}

@@ -1,7 +1,5 @@
 """Routes that repeat an endpoint for another version or audience answer like that endpoint."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

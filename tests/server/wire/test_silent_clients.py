@@ -1,7 +1,5 @@
 """The server disconnects clients that stop responding and removes their instances."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from support.patience import PATIENCE_S

@@ -2,14 +2,12 @@
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.replication.commands import RawOutcome
 from simulation.invariants import Violation
 from simulation.nodes.machine import Process
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import RawOutcome
 
 AGREE: Final = "Replicas Agree"
 

@@ -76,7 +76,7 @@ class User:
             may_be_done = may_be_done or not (answer.is_refused or method == "GET")
             await trio.sleep(STEP_SECONDS)
 
-    async def add_writers(self, users: "list[User]") -> None:
+    async def add_writers(self, users: list[User]) -> None:
         """Create users who may read and write everything, and log them in."""
         for user in users:
             await self.insist("POST", f"{_AUTH_PATH}/user", username=user.name, password=PASSWORD)

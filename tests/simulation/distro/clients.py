@@ -5,14 +5,13 @@ import json
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass
+from random import Random
 from typing import TYPE_CHECKING, Final
 
 from simulation.distro.facts import Facts, Move, Registration
 from simulation.distro.node import GROUP, NAMESPACE, Listing, Process
 
 if TYPE_CHECKING:
-    from random import Random
-
     from simulation.distro.cluster import Cluster
 
 BEAT_SECONDS: Final = 5.0
@@ -39,7 +38,7 @@ class ClientProfile:
 class Client(ABC):
     """Base class of the clients: the current node, and the choice of another one after a failure."""
 
-    def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile) -> None:
+    def __init__(self, cluster: Cluster, facts: Facts, name: str, profile: ClientProfile) -> None:
         self.cluster = cluster
         self.facts = facts
         self.name = name
@@ -76,7 +75,7 @@ class Client(ABC):
 class GrpcPublisher(Client):
     """Publishes over one connection, and opens a new one to another node when it is lost."""
 
-    def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
+    def __init__(self, cluster: Cluster, facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
         super().__init__(cluster, facts, name, profile)
         self.ip = ip
         self.wanted: set[str] = set()
@@ -103,7 +102,7 @@ class GrpcPublisher(Client):
                 self._give_up(set(self.wanted))
                 self.drop_connection()
 
-    def follow_redirect(self, connection: "Connection") -> None:
+    def follow_redirect(self, connection: Connection) -> None:
         """Close the connection, and open the next one up to a second later, as the official clients do."""
         if connection is self.connection:
             self.connection = None
@@ -227,7 +226,7 @@ class Connection:
 class HttpPublisher(Client):
     """Registers and sends heartbeats over HTTP to any node. It registers again if the node does not know it."""
 
-    def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
+    def __init__(self, cluster: Cluster, facts: Facts, name: str, profile: ClientProfile, ip: str) -> None:
         super().__init__(cluster, facts, name, profile)
         self.ip = ip
         self.service = self.rng.choice(SERVICES)
@@ -349,7 +348,7 @@ class HttpPublisher(Client):
 class Subscriber(Client):
     """Stores the latest instance list of each service."""
 
-    def __init__(self, cluster: "Cluster", facts: Facts, name: str, profile: ClientProfile) -> None:
+    def __init__(self, cluster: Cluster, facts: Facts, name: str, profile: ClientProfile) -> None:
         super().__init__(cluster, facts, name, profile)
         self.lists: dict[str, Listing] = {}
         self.stamps: dict[str, int] = {}

@@ -24,7 +24,7 @@ class Registration:
     """A registration of a client at a process."""
 
     key: Key
-    process: "Process"
+    process: Process
     """The process that accepted it; for an address, the last one that confirmed a heartbeat."""
     version: int
     since: float
@@ -39,7 +39,7 @@ class Registration:
 class Move:
     """A client that has left a process because that was paused or has redirected it."""
 
-    process: "Process"
+    process: Process
     since: float
 
 
@@ -66,7 +66,7 @@ class Orphan:
     """A registration whose process has ended, but whose client may still be alive."""
 
     ended_at: float
-    reached: frozenset["Process"]
+    reached: frozenset[Process]
     """Processes that were connected to the ended process."""
 
 
@@ -87,7 +87,7 @@ class Facts:
         self._versions_count += 1
         return self._versions_count
 
-    def registered(self, key: Key, process: "Process", version: int, *, is_address: bool = False) -> Registration:
+    def registered(self, key: Key, process: Process, version: int, *, is_address: bool = False) -> Registration:
         """Record a registration that a process has accepted."""
         instance = self.instances.setdefault(key, Instance())
         now = self._timeline.now
@@ -140,7 +140,7 @@ class Facts:
             self.instances[key].move = None
             self.instances[key].first_version = self._versions_count + 1
 
-    def process_ended(self, process: "Process", reached: Iterable["Process"]) -> None:
+    def process_ended(self, process: Process, reached: Iterable[Process]) -> None:
         """End all registrations over connections to this process. Addresses send their heartbeats to other nodes."""
         orphan = Orphan(self._timeline.now, frozenset(reached))
         for instance in self.instances.values():
@@ -165,7 +165,7 @@ class Facts:
         instance = self.instances.get(key)
         return instance is None or not instance.registrations
 
-    def truth(self, services: "tuple[str, ...]") -> dict[str, dict[str, int]]:
+    def truth(self, services: tuple[str, ...]) -> dict[str, dict[str, int]]:
         """Return the correct content of all lists: versions by service and address."""
         lists: dict[str, dict[str, int]] = {service: {} for service in services}
         for (service, address), instance in sorted(self.instances.items()):

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
 import msgspec
 
@@ -22,12 +22,10 @@ from nacos_core.consensus.distro.events import (
 from nacos_core.consensus.distro.forwarding import Forward, Forwarded, is_given_up
 from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent, Relayed
+from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.timing import Timing
 from simulation.distro.network import Network, NodeMessage, Request, Response
 from simulation.timeline import Timeline
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.distro.records import Records
 
 EPOCH_MS: Final = 1_700_000_000_000
 """Wall-clock time at the start of the simulation."""
@@ -77,7 +75,7 @@ class NodeProfile:
     """A short load timeout, so that nodes also start without the records of the others."""
 
 
-def records_of(hub: Hub, node_id: str) -> "Records":
+def records_of(hub: Hub, node_id: str) -> Records:
     """Return the records for the rules. Mutants replace this function."""
     return hub.distro
 
@@ -85,19 +83,19 @@ def records_of(hub: Hub, node_id: str) -> "Records":
 class Checker(Protocol):
     """Checker of invariants. It raises ``Violation``."""
 
-    def on_duplicate(self, process: "Process", service: str, address: str, versions: set[int]) -> None:
+    def on_duplicate(self, process: Process, service: str, address: str, versions: set[int]) -> None:
         """Handle an address that is listed twice."""
 
-    def on_list_changed(self, process: "Process", service: str, before: Listing, after: Listing) -> None:
+    def on_list_changed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
         """Handle a changed list of a serving node."""
 
-    def on_serving(self, process: "Process") -> None:
+    def on_serving(self, process: Process) -> None:
         """Handle the start of service to clients."""
 
-    def before_apply(self, process: "Process") -> None:
+    def before_apply(self, process: Process) -> None:
         """Handle records of other nodes before they are applied."""
 
-    def after_apply(self, process: "Process") -> None:
+    def after_apply(self, process: Process) -> None:
         """Handle records of other nodes after they were applied."""
 
 
@@ -126,7 +124,7 @@ class Host:
         self.process.handle_event(MembersListed(members, members))
         self.timeline.after(self.rng.random(), self.process.expire)
 
-    def end(self) -> "Process | None":
+    def end(self) -> Process | None:
         """End the process at once."""
         process, self.process = self.process, None
         if process is not None:

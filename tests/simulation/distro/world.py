@@ -24,7 +24,7 @@ class DistroProfile:
     faults: FaultProfile = field(default_factory=FaultProfile)
 
     @staticmethod
-    def from_rng(rng: Random) -> "DistroProfile":
+    def from_rng(rng: Random) -> DistroProfile:
         """Choose random links (near or far, good or bad), clients, and fault intervals."""
         near = rng.choice([0.0002, 0.001, 0.02])
         links = LinkProfile(

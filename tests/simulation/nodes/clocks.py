@@ -8,10 +8,10 @@ import trio
 
 from nacos_core._core import HISTORY_KEEP_COUNT
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.clocks.rules import SETTLE_MS, TROUBLE_MS_MIN
+from nacos_core.features.changes.review.commands.authoring import SaveRequest
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest
+from nacos_core.features.cluster.clocks.rules import SETTLE_MS, TROUBLE_MS_MIN
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.review.commands.authoring import SaveRequest
-from nacos_core.features.review.commands.decisions import ApproveRequest
 from nacos_core.node import Node
 from nacos_core.replication.commands import Command, encode
 from simulation.invariants import Violation

@@ -78,7 +78,7 @@ class Ledger:
 
     # --- checks of nodes-------------------------------------------------------------------------------------------
 
-    def on_stepped(self, process: "Process", lock_keys: Sequence[str]) -> None:
+    def on_stepped(self, process: Process, lock_keys: Sequence[str]) -> None:
         """Check the entries that a node applied in its last step."""
         recorder, last_applied = process.recorder, process.replica.last_applied
         if last_applied == recorder.position and not recorder.notes:
@@ -96,7 +96,7 @@ class Ledger:
         self._check_next(process, position, last_applied + 1)
         self._check_holders(process, lock_keys)
 
-    def _check_next(self, process: "Process", position: int, index: int) -> None:
+    def _check_next(self, process: Process, position: int, index: int) -> None:
         """Check that a node has skipped no entry that takes effect."""
         at = bisect_right(self._indexes, position)
         if at < len(self._indexes) and self._indexes[at] < index:
@@ -106,7 +106,7 @@ class Ledger:
                 f"{process.node_id} skipped entry {skipped.index}, {skipped.command}",
             )
 
-    def _check_applied(self, process: "Process", applied: Applied) -> None:
+    def _check_applied(self, process: Process, applied: Applied) -> None:
         line = self.find(applied.index)
         if line is None:
             raise Violation(
@@ -126,7 +126,7 @@ class Ledger:
         if outcome != line.expected:
             _raise_violation(process.node_id, line, applied.outcome)
 
-    def _check_holders(self, process: "Process", lock_keys: Sequence[str]) -> None:
+    def _check_holders(self, process: Process, lock_keys: Sequence[str]) -> None:
         locks, now_ms = self.state_at(process.recorder.position).locks, process.node.log_clock.read_stamp()
         for key in lock_keys:
             held, lock = locks.get(key), process.node.locks.holder(key)

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
 import msgspec
 import trio
@@ -12,6 +12,8 @@ import trio
 from nacos_core._core import Log, LogCorrupt, LogError, LogFailed, LogFull
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.network import Connection
+from nacos_core.consensus.raft.interfaces import StateMachine
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import NacosCoreError
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
@@ -24,34 +26,30 @@ from simulation.nodes.recorder import StateMachineRecorder
 from simulation.nodes.scheduling import Pause, current_pause
 from simulation.nodes.storage import SimulatedStorage
 
-if TYPE_CHECKING:
-    from nacos_core.consensus.raft.interfaces import StateMachine
-    from nacos_core.consensus.raft.replica import Replica
-
 CLIENT_PORT: Final = 8848
 GRPC_PORT: Final = 9848
 SECRET: Final = b"the secret of a simulated cluster"
 
-current_process: "Final[ContextVar[Process | None]]" = ContextVar("current_process", default=None)
+current_process: Final[ContextVar[Process | None]] = ContextVar("current_process", default=None)
 """The process that the current task belongs to."""
 
 
 class Owner(Protocol):
     """The owner of a machine, which is notified of its events."""
 
-    def on_started(self, process: "Process") -> None:
+    def on_started(self, process: Process) -> None:
         """Handle the start of a node before it takes part in the cluster."""
 
-    def on_ready(self, process: "Process", nursery: trio.Nursery) -> None:
+    def on_ready(self, process: Process, nursery: trio.Nursery) -> None:
         """Handle a node that now serves. The tasks in ``nursery`` end with it."""
 
-    def on_stopped(self, process: "Process") -> None:
+    def on_stopped(self, process: Process) -> None:
         """Handle the end of a node. Its log is still readable."""
 
-    def on_failed(self, machine: "Machine", error: Exception) -> None:
+    def on_failed(self, machine: Machine, error: Exception) -> None:
         """Handle a node that ended because of an error."""
 
-    def on_left(self, machine: "Machine") -> None:
+    def on_left(self, machine: Machine) -> None:
         """Handle a node that ended as requested."""
 
 
@@ -173,7 +171,7 @@ class Machine:
         process: Process | None = None
         recorder: StateMachineRecorder | None = None
 
-        def show(state_machine: "StateMachine") -> StateMachineRecorder:
+        def show(state_machine: StateMachine) -> StateMachineRecorder:
             nonlocal recorder
             recorder = StateMachineRecorder(state_machine)
             return recorder
@@ -234,7 +232,7 @@ class Machine:
             **{"cluster_secret": SECRET, "health_check_networks": "none", **self._profile.settings, **self.settings},
         )
 
-    def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:
+    def _runtime(self, show: Callable[[StateMachine], StateMachine]) -> Runtime:
         return Runtime(
             storage=self._storage,
             set_aside=self._set_aside,
@@ -305,7 +303,7 @@ class Process:
         self.check_syncing: Callable[[], bool] = lambda: False
 
     @property
-    def replica(self) -> "Replica":
+    def replica(self) -> Replica:
         """Return the Raft replica of the node."""
         return self.node.raft
 

@@ -141,7 +141,7 @@ class Wiring:
         self._busy_until[link] = max(now, self._busy_until.get(link, now)) + bytes_count / self._rates[link]
         return self._busy_until[link]
 
-    def connect(self, client_id: str, server_id: str, port: "Port") -> "End":
+    def connect(self, client_id: str, server_id: str, port: Port) -> End:
         """Open a connection and return the client's end."""
         here, there = End(self, client_id, server_id, port), End(self, server_id, client_id, port)
         here.other, there.other = there, here
@@ -150,11 +150,11 @@ class Wiring:
         port.waiting.send_nowait(Connection(there, f"{ip or client_id}:1", False))
         return here
 
-    def closed(self, end: "End") -> None:
+    def closed(self, end: End) -> None:
         """Remove an end that is not used any more."""
         self._open.pop(end, None)
 
-    def _notice(self, end: "End", since: float) -> None:
+    def _notice(self, end: End, since: float) -> None:
         links = ((end.owner, end.peer), (end.peer, end.owner))
         if any(self._cut_since.get(link, float("inf")) <= since for link in links):
             end.break_()
@@ -163,9 +163,9 @@ class Wiring:
 class End(trio.abc.Stream):
     """One end of a connection. ``_sent`` contains sent data in order until it arrives."""
 
-    other: "End"
+    other: End
 
-    def __init__(self, wiring: Wiring, owner: str, peer: str, port: "Port") -> None:
+    def __init__(self, wiring: Wiring, owner: str, peer: str, port: Port) -> None:
         self.owner = owner
         self.peer = peer
         self.port = port

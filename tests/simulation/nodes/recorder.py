@@ -1,18 +1,17 @@
 """Records of the calls to a node's state machine."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from nacos_core.replication.commands import RawOutcome
+from nacos_core.replication.stream import Stream
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    import msgspec
-
     from nacos_core.consensus.raft.interfaces import StateMachine
     from nacos_core.consensus.raft.snapshots import Frozen
-    from nacos_core.replication.stream import Stream
 
 RESTORED: Final = None
 
@@ -29,14 +28,14 @@ class Applied:
 class StateMachineRecorder:
     """A node's state machine that also records its calls."""
 
-    def __init__(self, state_machine: "StateMachine") -> None:
+    def __init__(self, state_machine: StateMachine) -> None:
         self.notes: list[Applied | None] = []
         """New records since the last check. ``RESTORED`` stands for a restored snapshot."""
         self.position = 0
         """Last applied index at the last check."""
         self._state_machine = state_machine
 
-    def apply(self, batch: "Sequence[tuple[int, int, bytes | msgspec.Raw]]") -> list[RawOutcome]:
+    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[RawOutcome]:
         """Implement ``StateMachine.apply``."""
         outcomes: list[RawOutcome] = self._state_machine.apply(batch)
         self.notes += [
@@ -48,11 +47,11 @@ class StateMachineRecorder:
         """Implement ``StateMachine.begin_era``."""
         self._state_machine.begin_era(era)
 
-    def freeze(self) -> "Frozen":
+    def freeze(self) -> Frozen:
         """Implement ``StateMachine.freeze``."""
         return self._state_machine.freeze()
 
-    def restore(self, data: "Stream") -> None:
+    def restore(self, data: Stream) -> None:
         """Implement ``StateMachine.restore``."""
         self._state_machine.restore(data)
         self.notes.append(RESTORED)

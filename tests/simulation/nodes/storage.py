@@ -67,7 +67,7 @@ class SimulatedStorage(MemoryFiles):
         self.sync = SimulatedSync(self.log, self.disk, self._failed)
         return self.log, self.sync
 
-    def copy(self) -> "SimulatedStorage":
+    def copy(self) -> SimulatedStorage:
         """Return a copy of the data folder. Its log must be open."""
         assert self.log is not None, "a node has used the folder"
         copied = SimulatedStorage(self.place.name, self.disk.copy(self.log), self._failed)

@@ -5,7 +5,7 @@ from typing import Final
 import trio
 
 from nacos_core.consensus.raft.state import Role
-from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS
+from nacos_core.features.cluster.sites.tasks.promotions import BEGIN_SECONDS
 from simulation.invariants import Violation
 from simulation.nodes.machine import Process
 

@@ -1,14 +1,12 @@
 """The machines of both sites: how they are replaced, damaged and retired, and how their old folders return."""
 
+from collections.abc import Callable
 from itertools import count
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from simulation.disks import DAMAGES
 from simulation.nodes.cluster import NodesCluster
 from simulation.nodes.machine import Machine
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 SITES: Final = ("a", "b")
 

@@ -9,7 +9,7 @@ import trio
 
 from nacos_core.consensus.raft.eras import era_of
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS, SURVEY_SECONDS, SitePromotions
+from nacos_core.features.cluster.sites.tasks.promotions import BEGIN_SECONDS, SURVEY_SECONDS, SitePromotions
 from simulation.cuts import Link, both_ways
 from simulation.invariants import Violation
 from simulation.links import LinkProfile

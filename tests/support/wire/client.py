@@ -5,18 +5,18 @@ connection waits. Pushes are stored in order and acknowledged, as SDKs do. While
 the connection alive: the server closes it after 25 s of silence, and a slow machine can need longer.
 """
 
-from __future__ import annotations
-
 import gzip
 import http.client
 import json
 import select
 import socket
+import ssl
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, BinaryIO, Self
 from urllib.parse import urlencode, urlsplit
 
 import h2.config
@@ -26,12 +26,6 @@ import h2.exceptions
 
 from support.patience import PATIENCE_S
 from support.wire.payload import Payload
-
-if TYPE_CHECKING:
-    import ssl
-    from collections.abc import Callable, Iterator, Mapping, Sequence
-    from typing import BinaryIO
-
 
 UNARY = "/Request/request"
 STREAM = "/BiRequestStream/requestBiStream"

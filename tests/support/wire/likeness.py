@@ -1,7 +1,5 @@
 """Comparison of responses with recorded ones. Only times, ids and the order of instances may differ."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

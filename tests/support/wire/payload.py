@@ -4,8 +4,6 @@ Payload { Metadata metadata = 2; Any body = 3 }    Metadata { string type = 3; m
 string clientIp = 8 }    Any { string type_url = 1; bytes value = 2 }; the value is JSON text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Bodies of common requests, with every field that SDKs send."""
 
-from __future__ import annotations
-
 import uuid
 from typing import Any
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial
 from math import ceil
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 import msgspec
 
@@ -22,7 +22,7 @@ from nacos_core.results.access import Overlap
 from nacos_core.results.accounts import CreatedToken, ListedToken, Permission, Right, Role, User
 from nacos_core.system.clock import system_wall_clock
 
-Action: TypeAlias = Literal["r", "w", "rw", "v", "u", "o"]
+type Action = Literal["r", "w", "rw", "v", "u", "o"]
 
 _PATH: Final = "/nacos/v3/auth"
 _NO_RESTRICTIONS: Final = "this server can neither disable users nor limit roles: it is Nacos, or an older version"

@@ -98,7 +98,7 @@ async def load(
     return change
 
 
-async def _object_for_nacos(remote: Remote, unpacked: "Archive", policy: str) -> None:
+async def _object_for_nacos(remote: Remote, unpacked: Archive, policy: str) -> None:
     """Check first in the place of Nacos, which leaves files out, and stops halfway."""
     found = remote.select_unconfirmed(object_to_omissions(unpacked))
     may_stop = policy == "abort" and bool(unpacked.configs) and not remote.has_confirmed("not-atomic")
@@ -137,7 +137,7 @@ def _convert_names(file: Path, content: bytes, encoding: str) -> bytes:
         raise SettingsError(f"cannot read {file}: {error}") from None
 
 
-def _unpack(content: bytes) -> "Archive":
+def _unpack(content: bytes) -> Archive:
     from nacos_core.domain.config import archive, metadata_yaml
 
     try:
@@ -146,7 +146,7 @@ def _unpack(content: bytes) -> "Archive":
         return archive.Archive()
 
 
-def _list_left_out(unpacked: "Archive", result: BulkResult) -> list[Name]:
+def _list_left_out(unpacked: Archive, result: BulkResult) -> list[Name]:
     """Return the configurations that Nacos mentions only among the unrecognized files."""
     mentioned = {each.get("itemName", "").rpartition(" ")[2] for each in result.unrecognized_data}
     reasons = {(each.group, each.data_id): each.why for each in unpacked.absent}

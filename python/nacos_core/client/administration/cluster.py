@@ -158,7 +158,7 @@ class Cluster:
         """End the old cluster secret, and return the state before. ``force`` cuts off members without the new one."""
         return decode(await self._secrets.send("POST", f"{_PATH}/secret/retire", force=force), ClusterSecrets)
 
-    async def diagnose(self) -> "dict[str, list[Finding]]":
+    async def diagnose(self) -> dict[str, list[Finding]]:
         """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
         from nacos_core.client.administration.namespace_checks import can_be_asked, check_namespace
         from nacos_core.client.diagnosis import diagnose

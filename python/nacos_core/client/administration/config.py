@@ -59,7 +59,7 @@ class Configurations(ConfigClient):
         application: str = "",
         type: Sequence[str] = (),
         progress: Progress | None = None,
-    ) -> Items["FoundConfig"]:
+    ) -> Items[FoundConfig]:
         """Iterate over the configurations of all groups, or over those that match all filters.
 
         Args:
@@ -71,7 +71,7 @@ class Configurations(ConfigClient):
 
         filters = encode(data_id=data_id, group=group, content=content, tags=tags, application=application, types=type)
 
-        async def read(position: str) -> Page["FoundConfig"]:
+        async def read(position: str) -> Page[FoundConfig]:
             number = int(position or 1)
             found = await self._session.remote.configs.search_page(
                 encode(pageNo=number, pageSize=CLIENT_PAGE_COUNT), **filters
@@ -82,27 +82,27 @@ class Configurations(ConfigClient):
 
         return Items(read)
 
-    async def stored(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "StoredConfig | None":
+    async def stored(self, data_id: str, *, group: str = DEFAULT_GROUP) -> StoredConfig | None:
         """Return a configuration as it was written, with its attributes. ``get`` returns a template filled in."""
         from nacos_core.client.administration.one_config import read_stored
 
         return await read_stored(self._session.remote, data_id, group)
 
-    async def schema(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "AttachedSchema":
+    async def schema(self, data_id: str, *, group: str = DEFAULT_GROUP) -> AttachedSchema:
         """Return the JSON Schema of a configuration, and whether the server enforces it."""
         return await self._one(data_id, group).read_schema()
 
-    async def delivery(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "Delivery":
+    async def delivery(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Delivery:
         """Return which clients have received, applied or rejected a configuration."""
         return await self._one(data_id, group).read_delivery()
 
-    def history(self, data_id: str, *, group: str = DEFAULT_GROUP, page_size: int = 100) -> Items["ListedEvent"]:
+    def history(self, data_id: str, *, group: str = DEFAULT_GROUP, page_size: int = 100) -> Items[ListedEvent]:
         """Iterate over the events of a configuration, newest first."""
         return Items(
             lambda position: self._one(data_id, group).read_history(position, min(page_size, _EVENTS_COUNT_MAX))
         )
 
-    async def event(self, data_id: str, event: AnyChange, *, group: str = DEFAULT_GROUP) -> "HistoryEvent":
+    async def event(self, data_id: str, event: AnyChange, *, group: str = DEFAULT_GROUP) -> HistoryEvent:
         """Return an event with the content before it. The event that created a configuration has its first content.
 
         Here and in ``diff`` and ``roll_back``, a change stands for its event.
@@ -187,7 +187,7 @@ class Configurations(ConfigClient):
     @one_page
     async def compare(
         self, data_id: str = "", *, source: str, group: str = "", progress: Progress | None = None
-    ) -> Sequence["ConfigDifference"]:
+    ) -> Sequence[ConfigDifference]:
         """Iterate over the configurations whose keys differ between a source and this namespace (promotion.md).
 
         Args:
@@ -209,9 +209,9 @@ class Configurations(ConfigClient):
         group: str = DEFAULT_GROUP,
         missing: bool = False,
         dry_run: bool = False,
-        confirm: "Confirm[KeyPromotion] | None" = None,
+        confirm: Confirm[KeyPromotion] | None = None,
         **terms: Unpack[Terms],
-    ) -> Change["KeyPromotion"]:
+    ) -> Change[KeyPromotion]:
         """Copy keys or sections from a source, as in ``compare``. All other bytes of the configuration stay.
 
         Args:
@@ -275,7 +275,7 @@ class Configurations(ConfigClient):
         names_encoding: str | None = None,
         progress: Progress | None = None,
         **terms: Unpack[Terms],
-    ) -> Change["BulkResult"]:
+    ) -> Change[BulkResult]:
         """Publish the configurations of an archive, all or nothing. ``policy`` decides on those that exist.
 
         ``names_encoding``, such as ``gbk``, is the encoding of file names for which the archive states none.
@@ -291,7 +291,7 @@ class Configurations(ConfigClient):
 
     async def export_folder(
         self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False, reveal: bool = False
-    ) -> "ExportedFolder":
+    ) -> ExportedFolder:
         """Write all namespaces, or one, as files for ``apply``. ``prune`` deletes the files that the server lacks.
 
         Raises:
@@ -302,7 +302,7 @@ class Configurations(ConfigClient):
         remote = self._session.remote
         return await remote.explain(export(remote, Path(folder), namespace, prunes=prune, reveals=reveal))
 
-    async def plan(self, folder: str | os.PathLike[str], **scope: Unpack[Scope]) -> "Plan":
+    async def plan(self, folder: str | os.PathLike[str], **scope: Unpack[Scope]) -> Plan:
         """Return the differences between a folder and the server, with all mistakes. Change nothing."""
         from nacos_core.client.administration.folders.apply import Run
 
@@ -316,10 +316,10 @@ class Configurations(ConfigClient):
         self,
         folder: str | os.PathLike[str],
         *,
-        confirm: "Confirm[Plan] | None" = None,
+        confirm: Confirm[Plan] | None = None,
         one_by_one: bool = False,
         **options: Unpack[ScopeAndTerms],
-    ) -> Change["ApplySummary"]:
+    ) -> Change[ApplySummary]:
         """Make the server match a folder, all or nothing. It takes the arguments of ``plan``, and terms.
 
         Args:
@@ -334,7 +334,7 @@ class Configurations(ConfigClient):
 
         return await Run(self._session.remote, Path(folder), options).apply(confirm, one_by_one=one_by_one)
 
-    def _one(self, data_id: str, group: str, terms: Terms | None = None) -> "OneConfig":
+    def _one(self, data_id: str, group: str, terms: Terms | None = None) -> OneConfig:
         from nacos_core.client.administration.one_config import OneConfig
         from nacos_core.client.administration.remote import name_override
         from nacos_core.client.http.fallback import Fallback

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 
@@ -10,12 +10,10 @@ from nacos_core.client.administration.remote import CHANGE_PATH, encode
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound
 from nacos_core.client.http.api import AdminApi
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.results.meetings import Forecast
-
-if TYPE_CHECKING:
-    from nacos_core.common.meetings import Meeting
 
 _PART_BYTES_MAX: Final = 8 * 1024 * 1024
 """Below the limit of an apply. A plan has none, because it may be applied one by one."""

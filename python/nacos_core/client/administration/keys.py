@@ -49,7 +49,7 @@ class Keys:
     Secrets are masked unless ``reveal`` is set, which the audit log records. With ``dry_run``, a write is only checked.
     """
 
-    def __init__(self, remote: Remote, configs: "Configurations") -> None:
+    def __init__(self, remote: Remote, configs: Configurations) -> None:
         self._remote, self._configs = remote, configs
 
     @one_page
@@ -203,7 +203,7 @@ class Keys:
     def _name(self, data_id: str, group: str, key: str | None, *, reveal: bool) -> dict[str, str]:
         return self._remote.name_config(data_id, group) | encode(key=key, secrets="reveal" if reveal else "hide")
 
-    def _open_locally(self, data_id: str, group: str) -> "LocalKeys":
+    def _open_locally(self, data_id: str, group: str) -> LocalKeys:
         from nacos_core.client.administration.local_keys import LocalKeys  # the readers take long to import
 
         return LocalKeys(self._remote, self._configs, data_id, group)

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from copy import copy
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from urllib.parse import quote
 
 import msgspec
@@ -17,9 +17,7 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-
-if TYPE_CHECKING:
-    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
+from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000
@@ -86,7 +84,7 @@ class Services(NamingClient):
             found += decode(await services.load_cluster(server, self._namespace, key, cluster), list[StoredInstance])
         return found
 
-    async def unchecked(self, service: str, *, group: str = DEFAULT_GROUP) -> "UncheckedInstances":
+    async def unchecked(self, service: str, *, group: str = DEFAULT_GROUP) -> UncheckedInstances:
         """Return the persistent instances whose health the server cannot check. Nacos reports none."""
         from nacos_core.results.naming import UncheckedInstances
 
@@ -143,14 +141,14 @@ class Services(NamingClient):
         port: int | None = None,
         since: datetime | None = None,
         limit: int = 100,
-    ) -> "History":
+    ) -> History:
         """Return when and why the instances of a service, or one of them, have arrived, left or changed."""
         from nacos_core.results.naming import History
 
         filters = {"ip": ip, "port": port, "since": since or 0, "limit": limit}
         return await self._session.remote.get(f"{_PATH}/history", History, **self._name(service, group), **filters)
 
-    async def callers(self, service: str, *, group: str = DEFAULT_GROUP) -> "Callers":
+    async def callers(self, service: str, *, group: str = DEFAULT_GROUP) -> Callers:
         """Return who subscribes or subscribed to a service, and to what it subscribes."""
         from nacos_core.results.naming import Callers
 
@@ -174,7 +172,7 @@ class Services(NamingClient):
         namespace: str | None = None,
         timeout_seconds: float = TIMEOUT_SECONDS_DEFAULT,
         cache_seconds: float | None = None,
-    ) -> "DrainReport":
+    ) -> DrainReport:
         """Take an address offline, and return once all subscribers have acknowledged a list without it.
 
         Args:
@@ -235,7 +233,7 @@ class Services(NamingClient):
         """Bring a drained address online again, and return the sentence of the server about it."""
         return str(await self._send_drain("DELETE", self._name_address(ip, port, service, group, namespace), 0))
 
-    async def nearest(self, service: str | None = None, *, group: str = DEFAULT_GROUP) -> "NearestRules":
+    async def nearest(self, service: str | None = None, *, group: str = DEFAULT_GROUP) -> NearestRules:
         """Return when clients get only the instances of their own site, for a service or for the whole namespace."""
         from nacos_core.results.naming import NearestRules
 

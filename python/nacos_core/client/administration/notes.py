@@ -108,14 +108,14 @@ def describe_setting(namespace: str, name: str) -> str:
     return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
 
 
-def describe_state(change: "ChangeRow") -> str:
+def describe_state(change: ChangeRow) -> str:
     """Return the state of a change, with its time or the share of the clients in its step."""
     if change.due_time:
         return f"{change.state} for {format_time(change.due_time)}" + (", outdated" if change.is_stale else "")
     return change.state if change.percent is None else f"{change.state} at {change.percent} %"
 
 
-def describe_formal_change(gray: "GrayVersion") -> str:
+def describe_formal_change(gray: GrayVersion) -> str:
     """Return how the formal version has changed during a gray release; an empty text if it has not."""
     change, start = gray.formal_change, f"after the gray release {gray.release.gray_name} began"
     if change is None:
@@ -129,7 +129,7 @@ def count_of(count: int, noun: str) -> str:
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
-def describe_places(places: "Sequence[Place]", asked: "Place") -> str:
+def describe_places(places: Sequence[Place], asked: Place) -> str:
     """Name the first places."""
     rest = f", and {len(places) - _PLACES_COUNT} more" if len(places) > _PLACES_COUNT else ""
     return ", ".join(each.describe(asked) for each in places[:_PLACES_COUNT]) + rest

@@ -64,7 +64,7 @@ def object_to_secrets(shown: KeyPromotion) -> list[Objection]:
 
 
 @asynccontextmanager
-async def open_sides(place: str, target: Remote) -> AsyncIterator["Sides"]:
+async def open_sides(place: str, target: Remote) -> AsyncIterator[Sides]:
     """Open the source at ``NAMESPACE``, ``CONTEXT:`` or ``CONTEXT:NAMESPACE``."""
     name, _, namespace = place.rpartition(":")
     async with AsyncExitStack() as stack:

@@ -54,7 +54,7 @@ class Remote:
         self._lack = ""
 
     @property
-    def configs(self) -> "ConfigRoutes":
+    def configs(self) -> ConfigRoutes:
         """The lists, the history and the archives of its configurations."""
         from nacos_core.client.http.configs import ConfigRoutes
 

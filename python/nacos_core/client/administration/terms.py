@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from datetime import datetime
 from functools import wraps
-from typing import Any, Final, Literal, Protocol, TypeAlias, TypedDict, TypeVar
+from typing import Any, Final, Literal, Protocol, TypeAlias, TypedDict
 
 import msgspec
 
@@ -15,11 +15,9 @@ from nacos_core.common.objections import Objection, ObjectionCode
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
-Shown = TypeVar("Shown")
-
 Progress: TypeAlias = Callable[[int, int | None], object]
 """Gets how much is done, and the total; None if that is unknown."""
-Confirm: TypeAlias = Callable[[Shown], bool | Awaitable[bool]]
+type Confirm[Shown] = Callable[[Shown], bool | Awaitable[bool]]
 """Gets a plan, and returns whether it is to be applied."""
 type Force = bool | Collection[ObjectionCode] | Confirm[Sequence[Objection]]
 """Confirms all objections, those with some codes, or those for which a function returns True."""
@@ -36,7 +34,7 @@ class OfChange(Protocol):
         """The id of that change."""
 
 
-AnyChange: TypeAlias = str | OfChange
+type AnyChange = str | OfChange
 """An id such as ``change-812``, or any result that belongs to a change."""
 
 

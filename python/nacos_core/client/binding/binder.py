@@ -66,7 +66,7 @@ class Entry(NamedTuple):
         """Return whether it has arrived."""
         return self.position == len(self.source.steps)
 
-    def advance(self, count: int = 1, is_preferred: bool = True) -> "Entry":
+    def advance(self, count: int = 1, is_preferred: bool = True) -> Entry:
         """Return the entry after some steps."""
         return Entry(self.source, self.document, self.position + count, self.is_preferred and is_preferred)
 
@@ -268,7 +268,7 @@ class Binder:
             values = self._bind_others(others, record, names.declared - values.keys()) | values
         return values if values or self._is_written_out(entries) else _UNSET
 
-    def _find_entries(self, field: Field, names: "_NameIndex") -> dict[int, Entry]:
+    def _find_entries(self, field: Field, names: _NameIndex) -> dict[int, Entry]:
         """Return the entries of a field behind its name, by their numbers in the index."""
         found: dict[int, Entry] = {}
         for name in field.spellings:

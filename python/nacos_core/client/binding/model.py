@@ -22,7 +22,7 @@ class Scalar(NamedTuple):
     """With the type that Spring's loader gives it."""
 
     @classmethod
-    def of(cls, text: str) -> "Scalar":
+    def of(cls, text: str) -> Scalar:
         """Return a value that is a text for everyone."""
         return cls(text, text, text)
 
@@ -71,7 +71,7 @@ class Property(NamedTuple):
     value: Scalar
     is_typed: bool = True
     """Its format has numbers and lists, which properties do not."""
-    as_json: "tuple[Property, ...]" = ()
+    as_json: tuple[Property, ...] = ()
     """For a field with parts, the text of a variable stands for these."""
 
     @property

@@ -13,7 +13,6 @@ from typing import (
     Final,
     Literal,
     NamedTuple,
-    TypeAlias,
     TypeVar,
     Union,
     get_args,
@@ -48,7 +47,7 @@ class Single:
 class Items:
     """A list, a set or a tuple."""
 
-    shapes: list["Shape"]
+    shapes: list[Shape]
     """By position. The last one also serves all further items."""
 
 
@@ -56,8 +55,8 @@ class Items:
 class Entries:
     """A mapping."""
 
-    key: "Shape"
-    value: "Shape"
+    key: Shape
+    value: Shape
 
 
 class Spelling(NamedTuple):
@@ -69,7 +68,7 @@ class Spelling(NamedTuple):
     """The form that Spring prefers."""
 
     @classmethod
-    def of(cls, name: str) -> "Spelling":
+    def of(cls, name: str) -> Spelling:
         """Return the steps of a name that may have dots."""
         steps = [each.name for each in split_name(name)]
         kebab = [re.sub(r"(?<=[a-z0-9])(?=[A-Z])|_", "-", each).lower() for each in steps]
@@ -82,7 +81,7 @@ class Field:
 
     names: list[str]
     """The class gets the value under the first one."""
-    shape: "Shape"
+    shape: Shape
 
     @cached_property
     def spellings(self) -> list[Spelling]:
@@ -103,7 +102,7 @@ class Record:
 class Choice:
     """A union."""
 
-    shapes: list["Shape"]
+    shapes: list[Shape]
     is_nullable: bool = False
 
 
@@ -111,10 +110,10 @@ class Choice:
 class Parsed:
     """A field with a parser of its own, which expects a single value as it is written."""
 
-    shape: "Shape"
+    shape: Shape
 
 
-Shape: TypeAlias = Free | Single | Items | Entries | Record | Choice | Parsed
+type Shape = Free | Single | Items | Entries | Record | Choice | Parsed
 FREE: Final = Free()
 
 

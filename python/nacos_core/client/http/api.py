@@ -9,7 +9,7 @@ import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Self, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 from urllib.parse import urlencode
 
 import anyio
@@ -48,13 +48,12 @@ _CHECK: Final = Request("GET", "/nacos/v3/admin/core/state/liveness")
 _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 
-FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
-ReadBody: TypeAlias = Callable[["Response"], Awaitable[Any]]
+type FindHeaders = Callable[[ServerAddress], Awaitable[dict[str, str]]]
+type ReadBody = Callable[[Response], Awaitable[Any]]
 """Reads a successful response that is not JSON."""
 type Insist = Callable[[Callable[[], Awaitable[Any]]], Awaitable[Any]]
 """Sends a request again if its objections get confirmed."""
-Result = TypeVar("Result")
-_Send: TypeAlias = Callable[[ServerAddress, Request], Awaitable[Result]]
+type _Send[Result] = Callable[[ServerAddress, Request], Awaitable[Result]]
 
 
 class _Slow(Unreachable):

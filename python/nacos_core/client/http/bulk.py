@@ -10,19 +10,19 @@ from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.http.confirmation import Declined
 from nacos_core.client.http.responses import NoSuchPath, parse_response
 from nacos_core.client.remedies import explain
+from nacos_core.client.servers import ServerAddress
 
 if TYPE_CHECKING:
-    from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
 
 def read_many(
-    server: "ServerAddress",
+    server: ServerAddress,
     path: str,
     queries: Iterable[Mapping[str, str]],
     *,
     headers: Mapping[str, str],
-    tls: "Tls | None",
+    tls: Tls | None,
     timeout_seconds: float,
 ) -> list[Any]:
     """Send one request after the other over one connection. Return their data; None for missing objects.

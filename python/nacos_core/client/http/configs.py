@@ -6,7 +6,7 @@ Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they f
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import aclosing, contextmanager, suppress
 from functools import partial
-from typing import IO, Any, Final, Literal, TypeAlias
+from typing import IO, Any, Final, Literal
 
 import anyio.to_thread
 
@@ -29,7 +29,7 @@ _MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
 _ROLLBACK: Final = "/nacos/v3/admin/cs/history/rollback"
 _GET: Final = Request("GET", "")
 
-_Operation: TypeAlias = Literal["list", "history_list", "history", "export", "import_"]
+type _Operation = Literal["list", "history_list", "history", "export", "import_"]
 """A route of ``Dialect``."""
 
 

@@ -1,15 +1,12 @@
 """The HTTP connections of a client. Redirects are not followed, and proxies of the environment are not used."""
 
-from __future__ import annotations
-
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Self
 
 from nacos_core.client.http.requests import Request
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Mapping
-
     from nacos_core.client.http.exchange import Pool, Response
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 Fields: TypeAlias = dict[str, Any]
 """A gRPC request or response."""
-_Send: TypeAlias = Callable[["AdminApi", Fields], Awaitable[Fields]]
+type _Send = Callable[[AdminApi, Fields], Awaitable[Fields]]
 
 _CONFIGS: Final = "/nacos/v1/cs/configs"
 _INSTANCE: Final = "/nacos/v1/ns/instance"
@@ -42,7 +42,7 @@ class Fallback:
             ``--auth console`` only that API knows the user.
     """
 
-    def __init__(self, session: Session, remote: "Remote | None" = None) -> None:
+    def __init__(self, session: Session, remote: Remote | None = None) -> None:
         self._session, self._remote = session, remote
 
     async def is_nacos(self) -> bool:
@@ -150,7 +150,7 @@ def _config_names(fields: Fields) -> dict[str, str]:
     return {name: fields[name] for name in ("dataId", "group", "tenant")}
 
 
-async def _get_config(admin: "AdminApi", fields: Fields) -> Fields:
+async def _get_config(admin: AdminApi, fields: Fields) -> Fields:
     try:
         response: Fields = await admin.send(Request("GET", _CONFIGS, _config_names(fields)), _read_config)
     except NotFound as error:
@@ -160,7 +160,7 @@ async def _get_config(admin: "AdminApi", fields: Fields) -> Fields:
     return response
 
 
-async def _read_config(response: "HttpResponse") -> Fields:
+async def _read_config(response: HttpResponse) -> Fields:
     from email.utils import parsedate_to_datetime
 
     headers = response.headers
@@ -179,7 +179,7 @@ async def _read_config(response: "HttpResponse") -> Fields:
     }
 
 
-async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
+async def _publish_config(admin: AdminApi, fields: Fields) -> Fields:
     form = _config_names(fields) | {"content": fields["content"]} | fields["additionMap"]
     headers = {"casMd5": fields["casMd5"], KEEP_BASE_HEADER: "true"} if fields["casMd5"] else {}
     if headers:
@@ -195,7 +195,7 @@ async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
     return {}
 
 
-async def _check_ignored_condition(admin: "AdminApi", fields: Fields) -> None:
+async def _check_ignored_condition(admin: AdminApi, fields: Fields) -> None:
     """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
     from nacos_core.client.http.location import is_before  # a read over gRPC does without it
 
@@ -205,14 +205,14 @@ async def _check_ignored_condition(admin: "AdminApi", fields: Fields) -> None:
             raise CasMismatch
 
 
-async def _remove_config(admin: "AdminApi", fields: Fields) -> Fields:
+async def _remove_config(admin: AdminApi, fields: Fields) -> Fields:
     form = _config_names(fields) | ({"changeMessage": fields["changeMessage"]} if "changeMessage" in fields else {})
     if await admin.request("DELETE", _CONFIGS, form) is not True:
         raise ServerRefused("the server did not remove the configuration")
     return {}
 
 
-async def _change_as_user(method: str, admin: "AdminApi", fields: Fields) -> Fields:
+async def _change_as_user(method: str, admin: AdminApi, fields: Fields) -> Fields:
     attributes = fields.pop("additionMap", {})
     form = {name: text for name, text in fields.items() if text} | attributes  # version 3 also takes the names of gRPC
     await admin.request(method, "/nacos/v3/admin/cs/config", form)
@@ -223,20 +223,20 @@ def _service_names(fields: Fields) -> dict[str, str]:
     return {"namespaceId": fields["namespace"], "groupName": fields["groupName"], "serviceName": fields["serviceName"]}
 
 
-async def _list_instances(admin: "AdminApi", fields: Fields) -> Fields:
+async def _list_instances(admin: AdminApi, fields: Fields) -> Fields:
     query = _service_names(fields) | {"clusters": fields["cluster"], "healthyOnly": _to_text(fields["healthyOnly"])}
     found = await admin.request("GET", f"{_INSTANCE}/list", query)
     names = {"name": fields["serviceName"], "groupName": fields["groupName"]}
     return {"serviceInfo": {"lastRefTime": 0} | (found or {}) | names}  # Nacos 1 has no time for an unknown service
 
 
-async def _list_services(admin: "AdminApi", fields: Fields) -> Fields:
+async def _list_services(admin: AdminApi, fields: Fields) -> Fields:
     query = _service_names(fields) | {name: str(fields[name]) for name in ("pageNo", "pageSize")}
     found = await admin.request("GET", "/nacos/v1/ns/service/list", query) or {}
     return {"count": found.get("count"), "serviceNames": found.get("doms")}
 
 
-async def change_instance(admin: "AdminApi", fields: Fields) -> Fields:
+async def change_instance(admin: AdminApi, fields: Fields) -> Fields:
     """Register or remove a persistent instance."""
     instance = {name: _to_text(value) for name, value in fields["instance"].items() if value is not None}
     method = "POST" if fields["type"] == "registerInstance" else "DELETE"
@@ -244,7 +244,7 @@ async def change_instance(admin: "AdminApi", fields: Fields) -> Fields:
     return {}
 
 
-async def _get_standing(admin: "AdminApi", fields: Fields) -> Fields:
+async def _get_standing(admin: AdminApi, fields: Fields) -> Fields:
     if (await admin.identify()).startswith("Nacos"):
         raise ServerRefused("Nacos has no such request", NO_HANDLER)
     return {}

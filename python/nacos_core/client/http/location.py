@@ -32,7 +32,7 @@ _STATE_PATHS: Final = ("/nacos/v3/admin/core/state", "/nacos/v1/console/server/s
 _SMALL_READ: Final = Request("GET", "/nacos/v1/ns/service/list", {"pageNo": "1", "pageSize": "1"})
 
 
-async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
+async def locate(server: ServerAddress, tls: Tls | None) -> ServerAddress:
     """Return the address with the port and the context path that answer. No credentials are sent.
 
     Raises:
@@ -62,7 +62,7 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
     return usual  # the request of the caller reports the cause
 
 
-async def identify(server: "ServerAddress", tls: "Tls | None") -> str:
+async def identify(server: ServerAddress, tls: Tls | None) -> str:
     """Return "nacos-core", or "Nacos" with its version; empty if no such server answers. No credentials are sent."""
     async with HttpClient(tls, limits.CLIENT_REQUEST_SECONDS) as http:
         try:
@@ -84,7 +84,7 @@ def is_before(release: str, major: int, minor: int) -> bool:
     return found is not None and (int(found[1]), int(found[2])) < (major, minor)
 
 
-async def request_state(http: HttpClient, server: "ServerAddress") -> "Response":
+async def request_state(http: HttpClient, server: ServerAddress) -> Response:
     """Ask a server for its state, which needs no login."""
     for path in _STATE_PATHS:
         response = await http.get(server, path)
@@ -93,7 +93,7 @@ async def request_state(http: HttpClient, server: "ServerAddress") -> "Response"
     return response
 
 
-def parse_state(response: "Response") -> dict[str, object] | None:
+def parse_state(response: Response) -> dict[str, object] | None:
     """Return the state in a response of ``request_state``; None if it does not come from a Nacos server."""
     try:
         found = msgspec.json.decode(response.body, type=dict[str, object])
@@ -103,7 +103,7 @@ def parse_state(response: "Response") -> dict[str, object] | None:
     return data if response.status == 200 and isinstance(data, dict) and "version" in data else None
 
 
-async def requires_login(http: HttpClient, server: "ServerAddress", state: dict[str, object]) -> bool | None:
+async def requires_login(http: HttpClient, server: ServerAddress, state: dict[str, object]) -> bool | None:
     """Return whether applications must log in at the server with this state; None if that is unknown."""
     if "auth_enabled" in state:
         return {"true": True, "false": False}.get(str(state["auth_enabled"]))
@@ -112,7 +112,7 @@ async def requires_login(http: HttpClient, server: "ServerAddress", state: dict[
     return {403: True, 200: False}.get(response.status)
 
 
-async def has_logins(http: HttpClient, server: "ServerAddress") -> bool:
+async def has_logins(http: HttpClient, server: ServerAddress) -> bool:
     """Return whether the server may check passwords. Without authentication, it gives everybody a token."""
     state = parse_state(await request_state(http, server))
     if state is None or await requires_login(http, server, state) is not False:
@@ -122,7 +122,7 @@ async def has_logins(http: HttpClient, server: "ServerAddress") -> bool:
     return state.get("login_page_enabled") == "true"
 
 
-async def _try_port(server: "ServerAddress") -> str:
+async def _try_port(server: ServerAddress) -> str:
     """Return why the HTTP port accepts no connection; empty if it accepts one."""
     with anyio.move_on_after(limits.CLIENT_CONNECT_SECONDS):
         try:

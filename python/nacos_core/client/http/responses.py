@@ -33,7 +33,7 @@ class NoSuchPath(Exception):
     """The server does not have this version of the API."""
 
 
-def read_response(server: ServerAddress, request: Request, response: "Response", on_receipt: OnReceipt | None) -> Any:
+def read_response(server: ServerAddress, request: Request, response: Response, on_receipt: OnReceipt | None) -> Any:
     """Return the data of a response whose body has arrived, or raise its error."""
     _check_address(server, response)
     _check_page(server, request, response)
@@ -62,7 +62,7 @@ def _is_before_handler(body: bytes) -> bool:
     return page.get("status") == 503 and "path" in page
 
 
-def _check_address(server: ServerAddress, response: "Response") -> None:
+def _check_address(server: ServerAddress, response: Response) -> None:
     """Raise ``Unreachable`` with a remedy if the response asks for another scheme or address."""
     if not server.is_secure and demands_tls(response.status, response.body):
         raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
@@ -71,7 +71,7 @@ def _check_address(server: ServerAddress, response: "Response") -> None:
         raise Unreachable(f"{server}: redirects to {place}: use the final address of the server")
 
 
-def _check_page(server: ServerAddress, request: Request, response: "Response") -> None:
+def _check_page(server: ServerAddress, request: Request, response: Response) -> None:
     """Raise an error with a remedy for a page of a proxy or a web server: the request has not reached the API."""
     status, body = response.status, response.body
     is_page = body.lstrip().startswith(b"<") and "html" in response.headers.get("content-type", "")

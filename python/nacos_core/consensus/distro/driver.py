@@ -3,11 +3,13 @@
 import ipaddress
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
 import trio
 
 from nacos_core import limits
+from nacos_core._core import Hub
 from nacos_core.consensus.distro import view
 from nacos_core.consensus.distro.effects import (
     Effect,
@@ -45,21 +47,18 @@ from nacos_core.consensus.distro.messages import DistroMessage, Load, Page, Rela
 from nacos_core.consensus.distro.saved_instances import SAVED_INSTANCES_GATHER_SECONDS, SavedInstances
 from nacos_core.consensus.distro.timing import DISTRO_GATHER_SECONDS, Timing
 from nacos_core.consensus.peers.addresses import parse_member
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.errors import FrameError, InvalidParameter, NacosCoreError, NotReady
+from nacos_core.settings import Settings
+from nacos_core.system.clock import WallClock
+from nacos_core.system.identity import Identity as NodeIdentity
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.storage import Storage
+from nacos_core.system.supervision import Starter, Supervisor
 
 if TYPE_CHECKING:
-    import msgspec
-
-    from nacos_core._core import Hub
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.handshake import Identity
-    from nacos_core.consensus.raft.configuration import Configuration
-    from nacos_core.settings import Settings
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.identity import Identity as NodeIdentity
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.storage import Storage
-    from nacos_core.system.supervision import Starter, Supervisor
 
 SAVED_INSTANCES_BATCH_BYTES: Final = 128 * 1024
 """Size of a batch of changes. Other threads wait while it is encoded, and each copy of a buffer of 1 MiB needs new
@@ -68,7 +67,7 @@ memory pages (system/memory.py)."""
 
 _logger = logging.getLogger(__name__)
 
-SendRequest: TypeAlias = "Callable[[str, msgspec.Struct], Awaitable[Any]]"
+type SendRequest = Callable[[str, msgspec.Struct], Awaitable[Any]]
 """Sends a request to a node and returns the response; raises the exceptions of ``Peers.ask``."""
 
 
@@ -87,14 +86,14 @@ class DistroDriver:
     def __init__(
         self,
         *,
-        machine: "Machine",
-        hub: "Hub",
-        send: "Callable[[str, DistroMessage], int]",
+        machine: Machine,
+        hub: Hub,
+        send: Callable[[str, DistroMessage], int],
         ask: SendRequest,
         process_events: Callable[[], None],
-        supervisor: "Supervisor",
+        supervisor: Supervisor,
         saved: SavedInstances,
-        wall_clock: "WallClock",
+        wall_clock: WallClock,
         is_refused: Callable[[str], bool] = lambda node_id: False,
         replaced_ids: Callable[[], set[str]] = set,
         has_mismatch: Callable[[], bool] = lambda: False,
@@ -199,7 +198,7 @@ class DistroDriver:
 
     # --- events ------------------------------------------------------------------------------------------------------
 
-    def set_members(self, configuration: "Configuration") -> None:
+    def set_members(self, configuration: Configuration) -> None:
         """Set the current members."""
         node_ids = tuple(member.node_id for member in configuration.members)
         self._fixed_ids = tuple(member.node_id for member in configuration.members if _is_fixed(member.address))
@@ -252,7 +251,7 @@ class DistroDriver:
         if not self._machine.has_gathered and self._hub.distro.has_due_changes():
             self._step(OwnChanges(), processes_events=False)
 
-    def handle_load_request(self, peer: "Identity", request: Load) -> Page:
+    def handle_load_request(self, peer: Identity, request: Load) -> Page:
         """Return records for a node that loads.
 
         Raises:
@@ -386,16 +385,16 @@ class DistroDriver:
 
 
 def make_driver(
-    identity: "NodeIdentity",
-    settings: "Settings",
+    identity: NodeIdentity,
+    settings: Settings,
     *,
-    hub: "Hub",
-    cluster: "ClusterDriver",
-    storage: "Storage",
-    run_in_thread: "ThreadRunner",
-    wall_clock: "WallClock",
+    hub: Hub,
+    cluster: ClusterDriver,
+    storage: Storage,
+    run_in_thread: ThreadRunner,
+    wall_clock: WallClock,
     process_events: Callable[[], None],
-    supervisor: "Supervisor",
+    supervisor: Supervisor,
     gathers_changes: bool = True,
 ) -> DistroDriver:
     """Create the driver of a node that has peers. Call this before any registration."""
@@ -411,7 +410,7 @@ def make_driver(
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread, member_clock=wall_clock)
     machine.loading.saved_ms = saved.find_saved_ms()
 
-    async def ask(node_id: str, request: "msgspec.Struct") -> Any:
+    async def ask(node_id: str, request: msgspec.Struct) -> Any:
         return await cluster.ask(node_id, request, limits.PEER_CALL_SECONDS)
 
     driver = DistroDriver(
@@ -433,15 +432,15 @@ def make_driver(
 
 
 def make_lone_driver(
-    identity: "NodeIdentity",
-    settings: "Settings",
+    identity: NodeIdentity,
+    settings: Settings,
     *,
-    hub: "Hub",
-    storage: "Storage",
-    run_in_thread: "ThreadRunner",
-    wall_clock: "WallClock",
+    hub: Hub,
+    storage: Storage,
+    run_in_thread: ThreadRunner,
+    wall_clock: WallClock,
     process_events: Callable[[], None],
-    supervisor: "Supervisor",
+    supervisor: Supervisor,
 ) -> DistroDriver:
     """Create the driver of a single node. Call this before any registration."""
     hub.distro.open(identity.node_id, identity.incarnation, alone=True)
@@ -454,7 +453,7 @@ def make_lone_driver(
     )
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread)
 
-    async def ask(node_id: str, request: "msgspec.Struct") -> Any:
+    async def ask(node_id: str, request: msgspec.Struct) -> Any:
         raise NotReady("a single node has no peers")
 
     machine = _make_machine(identity, hub, wall_clock, timing, SAVED_INSTANCES_BATCH_BYTES)
@@ -480,7 +479,7 @@ def _is_fixed(address: str) -> bool:
 
 
 def _make_machine(
-    identity: "NodeIdentity", hub: "Hub", wall_clock: "WallClock", timing: Timing, changes_bytes_max: int
+    identity: NodeIdentity, hub: Hub, wall_clock: WallClock, timing: Timing, changes_bytes_max: int
 ) -> Machine:
     return Machine(
         node_id=identity.node_id,

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import trio
 
@@ -22,7 +22,7 @@ FORWARDS_COUNT_MAX: Final = 4096
 
 _logger = logging.getLogger(__name__)
 
-SendRequest: TypeAlias = "Callable[[str, Forward, float], Awaitable[Any]]"
+type SendRequest = Callable[[str, Forward, float], Awaitable[Any]]
 """Sends a request to a node, with a limit in seconds, and returns ``Forwarded``; raises like ``Peers.ask``."""
 
 
@@ -62,11 +62,11 @@ class Forwarding:
     def __init__(
         self,
         *,
-        hub: "Hub",
-        nursery: "Starter",
+        hub: Hub,
+        nursery: Starter,
         ask: SendRequest,
         questions: RequestRules,
-        wall_clock: "WallClock",
+        wall_clock: WallClock,
         is_serving: Callable[[], bool],
         process_events: Callable[[], None],
     ) -> None:
@@ -84,7 +84,7 @@ class Forwarding:
         """Number of forwarded requests without a response."""
         return self._in_flight_count
 
-    def forward_to_owner(self, event: "ForwardRequired") -> None:
+    def forward_to_owner(self, event: ForwardRequired) -> None:
         """Forward a request in the background, or handle it here if too many are in flight."""
         if self._in_flight_count >= FORWARDS_COUNT_MAX:
             self._handle_here(event)
@@ -92,7 +92,7 @@ class Forwarding:
         self._in_flight_count += 1
         self._nursery.start_soon(self._forward, event)
 
-    def answer(self, peer: "Identity", forward: Forward) -> Forwarded:
+    def answer(self, peer: Identity, forward: Forward) -> Forwarded:
         """Handle a request forwarded by another member. The caller must then call ``process_events``.
 
         Raises:
@@ -110,7 +110,7 @@ class Forwarding:
             raise InvalidParameter(str(error)) from None
         return Forwarded(response)
 
-    async def _forward(self, event: "ForwardRequired") -> None:
+    async def _forward(self, event: ForwardRequired) -> None:
         forwarded_at = trio.current_time()
         forward = self._questions.forward(event.node_id, event.request, event.remote_ip)
         try:
@@ -131,5 +131,5 @@ class Forwarding:
             self._in_flight_count -= 1
         self._process_events()
 
-    def _handle_here(self, event: "ForwardRequired") -> None:
+    def _handle_here(self, event: ForwardRequired) -> None:
         self._hub.connections.handle_locally(event.connection, event.call, self._wall_clock())

@@ -13,13 +13,13 @@ from nacos_core.consensus.peers.declarations import Notice
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 """An incarnation, a revision or a count."""
 
-Parent: TypeAlias = Annotated[int, msgspec.Meta(ge=-1, lt=DISTRO_NODES_COUNT)]
+type Parent = Annotated[int, msgspec.Meta(ge=-1, lt=DISTRO_NODES_COUNT)]
 """Parent of a group of digests in the digest tree: -1 is the root, the others are inner nodes."""
 
 Leaf: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=DISTRO_LEAVES_COUNT)]
-Parents: TypeAlias = Annotated[tuple[Parent, ...], msgspec.Meta(max_length=DISTRO_NODES_COUNT)]
-Leaves: TypeAlias = Annotated[tuple[Leaf, ...], msgspec.Meta(max_length=DISTRO_LEAVES_COUNT)]
-Digest: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=16, max_length=16)]
+type Parents = Annotated[tuple[Parent, ...], msgspec.Meta(max_length=DISTRO_NODES_COUNT)]
+type Leaves = Annotated[tuple[Leaf, ...], msgspec.Meta(max_length=DISTRO_LEAVES_COUNT)]
+type Digest = Annotated[bytes, msgspec.Meta(min_length=16, max_length=16)]
 Status: TypeAlias = Literal["starting", "serving"]
 
 

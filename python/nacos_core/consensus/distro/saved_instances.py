@@ -8,15 +8,13 @@ A member adds the time of each write, so that the members can tell which of thei
 """
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import Hub
+from nacos_core.system.clock import WallClock
 from nacos_core.system.journal import Journal
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.storage import Storage
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.storage import Storage
 
 SAVED_INSTANCES_PAGE_BYTES: Final = 64 * 1024
 SAVED_INSTANCES_GATHER_SECONDS: Final = 0.1
@@ -39,7 +37,7 @@ class SavedInstances(Journal):
     loss = "after a restart those are missing that have not come back yet"
 
     def __init__(
-        self, *, storage: "Storage", hub: "Hub", run_in_thread: "ThreadRunner", member_clock: "WallClock | None" = None
+        self, *, storage: Storage, hub: Hub, run_in_thread: ThreadRunner, member_clock: WallClock | None = None
     ) -> None:
         # A single node gets its changes at this interval already.
         gather_seconds = 0.0 if member_clock is None else SAVED_INSTANCES_GATHER_SECONDS

@@ -1,6 +1,7 @@
 """Keeps the address book across restarts, and shares it with members that cannot find each other by themselves."""
 
 import logging
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -10,8 +11,6 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Notice
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from nacos_core.consensus.peers.transport import Peers
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import ThreadRunner
@@ -38,9 +37,7 @@ class _Saved(msgspec.Struct, frozen=True):
 class AddressKeeper:
     """Fills the address book of ``peers`` from a file and from other members, and updates both."""
 
-    def __init__(
-        self, peers: "Peers", storage: "Storage", wall_clock: "WallClock", run_in_thread: "ThreadRunner"
-    ) -> None:
+    def __init__(self, peers: Peers, storage: Storage, wall_clock: WallClock, run_in_thread: ThreadRunner) -> None:
         self.book = peers.book
         self._peers = peers
         self._storage = storage
@@ -50,7 +47,7 @@ class AddressKeeper:
         self._changed = trio.Event()
         self.book.listeners.append(lambda host: self._changed.set())  # the event is replaced
 
-    def share(self, send: "Callable[[str, Notice], object]") -> None:
+    def share(self, send: Callable[[str, Notice], object]) -> None:
         """Send the addresses of all connected members to all members. Call this after each new connection."""
         if ips := self._peers.reached_ips():
             for state in self._peers.states():

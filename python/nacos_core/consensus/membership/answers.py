@@ -46,7 +46,7 @@ class Answers[A]:
         """Return whether a member has not responded."""
         return node_id not in self._rows
 
-    def joined[T](self: "Answers[list[T]]") -> list[T]:
+    def joined[T](self: Answers[list[T]]) -> list[T]:
         """Return the items of all answers as one list."""
         return list(chain.from_iterable(self.by_id.values()))
 

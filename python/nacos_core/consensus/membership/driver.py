@@ -3,14 +3,17 @@
 import logging
 import random
 from collections.abc import Callable
+from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+import msgspec
 import trio
 
 from nacos_core._core import LogError, LogFailed
-from nacos_core.consensus.distro.messages import Changes, Load, Message
+from nacos_core.consensus.distro.messages import Changes, DirectMessage, DistroMessage, Load, Message, Page
 from nacos_core.consensus.membership.address_driver import AddressKeeper, ReachedAddresses
+from nacos_core.consensus.membership.data_summary import DataSummary
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.requests import (
     ChangeMembers,
@@ -28,9 +31,11 @@ from nacos_core.consensus.peers.declarations import Notice, NoticeEnvelope, Ques
 from nacos_core.consensus.peers.envelopes import Envelopes
 from nacos_core.consensus.peers.handshake import Identity as PeerIdentity
 from nacos_core.consensus.peers.mismatches import Mismatches
-from nacos_core.consensus.peers.network import TcpNetwork
+from nacos_core.consensus.peers.network import Listener as PeerListener
+from nacos_core.consensus.peers.network import Network, TcpNetwork
 from nacos_core.consensus.peers.secrets import Secrets
 from nacos_core.consensus.peers.transport import Peers
+from nacos_core.consensus.peers.wire import RequestHandler
 from nacos_core.consensus.raft.configuration import (
     AddMember,
     Configuration,
@@ -42,33 +47,24 @@ from nacos_core.consensus.raft.configuration import (
 )
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
+from nacos_core.consensus.raft.messages import ReplicaMessage
 from nacos_core.consensus.raft.state import Role, State
 from nacos_core.consensus.sites.guard import EraGuard, EraRefused, WithLineage
 from nacos_core.consensus.sites.lineage import Lineage
 from nacos_core.consensus.troubles import describe_mismatch
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION
+from nacos_core.system.clock import WallClock
+from nacos_core.system.supervision import Supervisor
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
-    from contextlib import ExitStack
-
-    import msgspec
-
-    from nacos_core.consensus.distro.messages import DirectMessage, DistroMessage, Page
-    from nacos_core.consensus.membership.data_summary import DataSummary
     from nacos_core.consensus.membership.settings import ClusterSettings
-    from nacos_core.consensus.peers.network import Listener as PeerListener
-    from nacos_core.consensus.peers.network import Network
-    from nacos_core.consensus.peers.wire import RequestHandler
     from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.consensus.raft.messages import ReplicaMessage
     from nacos_core.settings import Settings
-    from nacos_core.system.clock import WallClock
     from nacos_core.system.identity import Identity as NodeIdentity
     from nacos_core.system.services import RandomBytes, ThreadRunner
     from nacos_core.system.storage import Storage
-    from nacos_core.system.supervision import Supervisor
 
 _logger = logging.getLogger(__name__)
 
@@ -79,7 +75,7 @@ LEAVE_SECONDS: Final = 0.2
 class DistroPeer(Protocol):
     """The replication of ephemeral instances, as the connections of the cluster see it."""
 
-    def set_members(self, configuration: "Configuration") -> None:
+    def set_members(self, configuration: Configuration) -> None:
         """Replace the members."""
 
     def on_peer_connected(self, node_id: str) -> None:
@@ -91,13 +87,13 @@ class DistroPeer(Protocol):
     def on_receiving(self, node_id: str) -> None:
         """Handle a part of a long message, behind which the other messages of its sender wait."""
 
-    def receive(self, sender_id: str, message: "DistroMessage") -> None:
+    def receive(self, sender_id: str, message: DistroMessage) -> None:
         """Handle a message."""
 
     def notify_subscribers(self) -> None:
         """Push the lists that messages have changed."""
 
-    def handle_load_request(self, peer: "PeerIdentity", request: Load) -> "Page":
+    def handle_load_request(self, peer: PeerIdentity, request: Load) -> Page:
         """Return a page of records for a starting member."""
 
 
@@ -111,12 +107,12 @@ class ClusterDriver(Listener):
         own: ListedMember,
         listed: tuple[ListedMember, ...],
         join: ListedMember | None,
-        peers: "Peers",
-        guest: "Peers",
+        peers: Peers,
+        guest: Peers,
         has_joined: bool,
         joined: Callable[[], None],
         new_cluster_id: Callable[[], str],
-        supervisor: "Supervisor",
+        supervisor: Supervisor,
         addresses: AddressKeeper | None = None,
         former: tuple[ListedMember, ...] = (),
         predecessors: tuple[ListedMember, ...] = (),
@@ -175,9 +171,9 @@ class ClusterDriver(Listener):
 
     def attach(
         self,
-        raft: "RaftDriver",
+        raft: RaftDriver,
         process_events: Callable[[], None],
-        summarize_data: "Callable[[], DataSummary] | None" = None,
+        summarize_data: Callable[[], DataSummary] | None = None,
     ) -> None:
         """Set the driver of the replica whose listener this is, and parts of its node."""
         self._raft = raft
@@ -194,7 +190,7 @@ class ClusterDriver(Listener):
             self._set_configuration(configuration)
 
     @property
-    def raft(self) -> "RaftDriver":
+    def raft(self) -> RaftDriver:
         """The driver of this node's replica."""
         assert self._raft is not None, "attach must be called first"
         return self._raft
@@ -241,7 +237,7 @@ class ClusterDriver(Listener):
         """Register a handler for a type of notice. Its arguments are the id of the sender and the notice."""
         self._envelopes.listen(kind, handler)
 
-    def answer(self, request: type, handler: "RequestHandler") -> None:
+    def answer(self, request: type, handler: RequestHandler) -> None:
         """Register a handler for a type of question or request."""
         if issubclass(request, Question):
             self._envelopes.answer(request, handler)
@@ -260,19 +256,19 @@ class ClusterDriver(Listener):
         """See ``Enrolment.when_replaced``."""
         self._enrolment.when_replaced(callback, known)
 
-    async def ask(self, node_id: str, request: "msgspec.Struct", seconds: float) -> Any:
+    async def ask(self, node_id: str, request: msgspec.Struct, seconds: float) -> Any:
         """Send a request to a member and return its response. See ``Envelopes.ask`` for the exceptions."""
         if isinstance(request, Question):
             return await self._envelopes.ask(node_id, request, seconds)
         return await self._peers.ask(node_id, request, seconds=seconds)
 
-    def send(self, to: str, message: "DistroMessage | Notice") -> int:
+    def send(self, to: str, message: DistroMessage | Notice) -> int:
         """Queue a message, which may be lost, and return its size in bytes; 0 if it was dropped."""
         if self._enrolment.is_waiting:
             return 0
         return self._envelopes.send(to, message) if isinstance(message, Notice) else self._peers.send(to, message)
 
-    def send_now(self, messages: "list[tuple[str, ReplicaMessage]]") -> None:
+    def send_now(self, messages: list[tuple[str, ReplicaMessage]]) -> None:
         """Send messages, which may be lost, to their receivers; see ``Peers.send_now``."""
         if self._enrolment.is_waiting:
             return
@@ -330,7 +326,7 @@ class ClusterDriver(Listener):
         with trio.move_on_after(LEAVE_SECONDS):
             await self._peers.drain()
 
-    async def run(self, listener: "PeerListener") -> None:
+    async def run(self, listener: PeerListener) -> None:
         """Run until cancelled.
 
         Raises:
@@ -490,7 +486,7 @@ class ClusterDriver(Listener):
         else:
             self.raft.process_messages()
 
-    def _handle_message(self, sender_id: str, message: "ReplicaMessage | DirectMessage | NoticeEnvelope") -> None:
+    def _handle_message(self, sender_id: str, message: ReplicaMessage | DirectMessage | NoticeEnvelope) -> None:
         if self._enrolment.is_waiting:
             return
         if isinstance(message, NoticeEnvelope):
@@ -507,7 +503,7 @@ class ClusterDriver(Listener):
             return
         self._handle_raft_message(sender_id, message, None)
 
-    def _handle_raft_message(self, sender_id: str, message: "ReplicaMessage", lineage: Lineage | None) -> None:
+    def _handle_raft_message(self, sender_id: str, message: ReplicaMessage, lineage: Lineage | None) -> None:
         if not self.era_guard.admits(sender_id, message, lineage):
             self.send(sender_id, EraRefused())
             return
@@ -519,7 +515,7 @@ class ClusterDriver(Listener):
         except (ValueError, LogError) as error:
             _logger.error("invalid %s message: %s: %s", type(message).__name__, error, self._log_fields(sender_id))
 
-    async def _handle_join(self, peer: "PeerIdentity", request: Join) -> Members:
+    async def _handle_join(self, peer: PeerIdentity, request: Join) -> Members:
         configuration, member = self._state.configuration, request.member
         change: MemberChange = AddMember(member)
         if configuration is not None and configuration.find(member.node_id) is not None:
@@ -528,12 +524,12 @@ class ClusterDriver(Listener):
             change = MoveMember(member.node_id, member.address, member.peer_port)
         return Members(await self.change_members(change))
 
-    async def _handle_change_members(self, peer: "PeerIdentity", request: ChangeMembers) -> Members:
+    async def _handle_change_members(self, peer: PeerIdentity, request: ChangeMembers) -> Members:
         if not self.raft.replica.is_leader:
             raise NotReady("this node does not lead any more, try again")
         return Members(await self.raft.change(request.change))
 
-    async def _handle_transfer(self, peer: "PeerIdentity", request: TransferLeadership) -> Done:
+    async def _handle_transfer(self, peer: PeerIdentity, request: TransferLeadership) -> Done:
         if not self.raft.replica.is_leader:
             raise NotReady("this node does not lead any more, try again")
         await self.raft.hand_over(request.node_id)
@@ -541,20 +537,20 @@ class ClusterDriver(Listener):
 
 
 def make_driver(
-    identity: "NodeIdentity",
-    settings: "Settings",
-    cluster_settings: "ClusterSettings",
+    identity: NodeIdentity,
+    settings: Settings,
+    cluster_settings: ClusterSettings,
     *,
-    network: "Network | None",
+    network: Network | None,
     joined: Callable[[], None],
-    random_bytes: "RandomBytes",
-    supervisor: "Supervisor",
-    resources: "ExitStack",
-    storage: "Storage",
-    wall_clock: "WallClock",
-    run_in_thread: "ThreadRunner",
+    random_bytes: RandomBytes,
+    supervisor: Supervisor,
+    resources: ExitStack,
+    storage: Storage,
+    wall_clock: WallClock,
+    run_in_thread: ThreadRunner,
     rekey: Callable[[bytes], None],
-) -> "tuple[ClusterDriver, PeerListener]":
+) -> tuple[ClusterDriver, PeerListener]:
     """Open the port for peers, and create the driver of a node that has some or may get some."""
     own = cluster_settings.own
     secrets = Secrets(
@@ -603,7 +599,7 @@ def make_driver(
     return driver, listener
 
 
-def _tcp_network(settings: "Settings", secrets: Secrets) -> "Network":
+def _tcp_network(settings: Settings, secrets: Secrets) -> Network:
     if settings.cluster_secret is None:
         return TcpNetwork()
     from nacos_core.consensus.peers.encryption import EncryptedNetwork

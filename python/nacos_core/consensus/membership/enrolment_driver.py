@@ -94,8 +94,8 @@ class Enrolment:
         own: ListedMember,
         listed: tuple[ListedMember, ...],
         join: ListedMember | None,
-        peers: "Peers",
-        guest: "Peers",
+        peers: Peers,
+        guest: Peers,
         has_joined: bool,
         joined: Callable[[], None],
         new_cluster_id: Callable[[], str],
@@ -142,7 +142,7 @@ class Enrolment:
         self._claims: dict[str, tuple[float, Trouble]] = {}
         """By cluster id: until when it counts as having a member at the address of this node."""
 
-    def attach(self, raft: "RaftDriver", summarize_data: Callable[[], DataSummary] | None = None) -> None:
+    def attach(self, raft: RaftDriver, summarize_data: Callable[[], DataSummary] | None = None) -> None:
         """Set the driver of this node's replica, and the function that counts the data in its applied state."""
         self._raft, self._summarize_data = raft, summarize_data
         self.is_waiting = rivals.may_have_rival(self.introduce(), self._contacts)
@@ -279,7 +279,7 @@ class Enrolment:
                 self._lookout.remember(configuration)
             await trio.sleep(_WATCH_SECONDS)
 
-    async def run(self, supervisor: "Supervisor") -> str:
+    async def run(self, supervisor: Supervisor) -> str:
         """Run until cancelled, or until this node must stop because a rival goes on. Return the reason then."""
         keep_running = partial(supervisor.keep_running, "members")
         await keep_running(self._admit)
@@ -294,7 +294,7 @@ class Enrolment:
         return self._rival.reason
 
     @property
-    def _driver(self) -> "RaftDriver":
+    def _driver(self) -> RaftDriver:
         assert self._raft is not None, "attach must be called first"
         return self._raft
 

@@ -14,7 +14,7 @@ cluster: the others cannot reach it.
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
@@ -55,7 +55,7 @@ class AskToJoin:
     """The newest known configuration. Its members can be asked too if the nodes named at the start no longer exist."""
 
 
-Decision: TypeAlias = Wait | Adopt | Follow | AskToJoin
+type Decision = Wait | Adopt | Follow | AskToJoin
 
 
 class _Known(NamedTuple):

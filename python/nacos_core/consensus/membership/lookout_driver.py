@@ -12,17 +12,17 @@ from nacos_core.consensus.membership.requests import Introduce, Introduction
 from nacos_core.consensus.peers.address_book import host_of, plain_ip
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
+from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.errors import HandshakeRefused, NacosCoreError
+from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.transport import Peers
-    from nacos_core.consensus.raft.configuration import Configuration, Member
-    from nacos_core.system.troubles import Trouble
 
 _logger = logging.getLogger(__name__)
 
 
-def peer_address(member: "Member | Introduction") -> PeerAddress:
+def peer_address(member: Member | Introduction) -> PeerAddress:
     """Return the address on which a node accepts peer connections."""
     return PeerAddress(parse_member(member.address).host, member.peer_port)
 
@@ -43,7 +43,7 @@ class Lookout:
         *,
         contacts: tuple[ListedMember, ...],
         listed: tuple[str, ...],
-        guest: "Peers",
+        guest: Peers,
         introduce: Callable[[], Introduction],
         predecessors: tuple[ListedMember, ...] = (),
     ) -> None:
@@ -66,7 +66,7 @@ class Lookout:
         self._last_refusals: dict[str, str] = {}
 
     @property
-    def troubles(self) -> "list[Trouble]":
+    def troubles(self) -> list[Trouble]:
         """The troubles that the last call of ``compare`` found."""
         return list(self._troubles)
 
@@ -75,13 +75,13 @@ class Lookout:
         """See ``Introduction``."""
         return tuple(dict.fromkeys(each.name for each in (*self._contacts, *self._predecessors)))
 
-    def address_of(self, member: "Member") -> PeerAddress:
+    def address_of(self, member: Member) -> PeerAddress:
         """Return where to connect to a member: where it was found, until the cluster stores a new address."""
         stored = peer_address(member)
         before, real = self._moves.get(member.node_id, (stored, stored))
         return real if before == stored else stored
 
-    def remember(self, configuration: "Configuration") -> None:
+    def remember(self, configuration: Configuration) -> None:
         """Ask these members too from now on."""
         self._reported = configuration.members
 
@@ -114,7 +114,7 @@ class Lookout:
         known.pop(own.address, None)
         return known
 
-    def follow_moves(self, configuration: "Configuration", is_connected: Callable[[str], bool]) -> None:
+    def follow_moves(self, configuration: Configuration, is_connected: Callable[[str], bool]) -> None:
         """Update the results of ``address_of`` for the members to which this node has no connection."""
         moved = member_list.moved_members(configuration, self.found)
         answering = {each.node_id for each in self.found.values()}
@@ -129,7 +129,7 @@ class Lookout:
                     _logger.info("found a member at a new address: node=%s address=%s", node_id, address)
         self._moves = moves
 
-    def compare(self, configuration: "Configuration", *, has_leader: bool) -> None:
+    def compare(self, configuration: Configuration, *, has_leader: bool) -> None:
         """Update ``troubles``, and log the new ones."""
         addresses = frozenset(member.address for member in configuration.members)
         if self._first_addresses is None:

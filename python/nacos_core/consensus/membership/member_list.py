@@ -4,14 +4,13 @@ In all functions, ``found`` has the introductions of the nodes that answered, by
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import TypeAlias
 
 from nacos_core.consensus.membership.data_summary import describe
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.system.troubles import Trouble
 
-Found: TypeAlias = Mapping[str, Introduction]
+type Found = Mapping[str, Introduction]
 
 
 def moved_members(configuration: Configuration, found: Found) -> dict[str, Introduction]:

@@ -22,7 +22,7 @@ class _Response(msgspec.Struct, frozen=True, array_like=True, tag_field="answer"
 class Introduce(_Request, frozen=True, tag="introduce"):
     """A request for the node's identity and cluster."""
 
-    sender: "Introduction | None" = None
+    sender: Introduction | None = None
 
 
 class Introduction(_Response, frozen=True, tag="introduction"):
@@ -82,7 +82,7 @@ class Introduction(_Response, frozen=True, tag="introduction"):
         place(configuration, member)
         return member
 
-    def replaces(self, other: "Introduction") -> bool:
+    def replaces(self, other: Introduction) -> bool:
         """Return whether the cluster of this node was recovered from that of another one."""
         own, theirs = self.configuration, other.configuration
         return own is not None and theirs is not None and theirs.cluster_id in own.replaced_ids

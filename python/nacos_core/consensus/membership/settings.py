@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core.consensus.peers.addresses import Member, find_self, is_loopback_host, join, parse_member, parse_members
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.system.secret import SECRET_VARIABLE
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.raft.configuration import Configuration
     from nacos_core.settings import Settings
 
 
@@ -25,7 +25,7 @@ class ClusterSettings(msgspec.Struct, frozen=True):
     is_standby: bool = False
 
 
-def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) -> ClusterSettings | None:
+def cluster_settings(settings: Settings, *, may_span_machines: bool = True) -> ClusterSettings | None:
     """Return the cluster settings, or None for a single node without a port for peers.
 
     Raises:
@@ -48,19 +48,19 @@ def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) ->
     return ClusterSettings(own, listed, contact, settings.site or "", settings.standby)
 
 
-def _check_standby(settings: "Settings") -> None:
+def _check_standby(settings: Settings) -> None:
     knows_a_member = settings.join is not None or settings.cluster is not None
     if settings.standby and (settings.site is None or not knows_a_member):
         raise SettingsError("--standby needs --site with the name of the standby, and --join with a running member")
 
 
-def _find_own_in_list(settings: "Settings", listed: tuple[Member, ...]) -> Member:
+def _find_own_in_list(settings: Settings, listed: tuple[Member, ...]) -> Member:
     listed_hosts = {member.host for member in listed}
     host = next((host for host in settings.hosts if host in listed_hosts), settings.hosts[0])
     return find_self(listed, host=host, port=settings.port, advertise=settings.advertise, peer_port=settings.peer_port)
 
 
-def _parse_contact(settings: "Settings", own: Member) -> Member | None:
+def _parse_contact(settings: Settings, own: Member) -> Member | None:
     """Return the member of ``--join``."""
     if settings.join is None:
         return None
@@ -72,7 +72,7 @@ def _parse_contact(settings: "Settings", own: Member) -> Member | None:
     return contact
 
 
-def _check_links(settings: "Settings", members: list[Member], *, may_span_machines: bool) -> None:
+def _check_links(settings: Settings, members: list[Member], *, may_span_machines: bool) -> None:
     """Raise ``SettingsError`` if these members must not be connected with these settings."""
     if settings.cluster_tls == "required" and settings.cluster_secret is None:
         raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
@@ -88,7 +88,7 @@ def _check_links(settings: "Settings", members: list[Member], *, may_span_machin
     check_secret(members, settings.cluster_secret)
 
 
-def raft_timing(settings: "Settings") -> Timing:
+def raft_timing(settings: Settings) -> Timing:
     """Return the timing of elections. Each timeout is up to twice as long as the shortest one."""
     return Timing(
         election_timeout_min_seconds=settings.election_timeout_ms / 1000,
@@ -97,7 +97,7 @@ def raft_timing(settings: "Settings") -> Timing:
     )
 
 
-def check_common_password(settings: "Settings") -> None:
+def check_common_password(settings: Settings) -> None:
     """Refuse to create a cluster whose members would each generate a password of the administrator.
 
     Raises:
@@ -108,7 +108,7 @@ def check_common_password(settings: "Settings") -> None:
         raise SettingsError(f"{text}: set the same NACOS_CORE_ADMIN_PASSWORD for all members")
 
 
-def check_single_node_log(configuration: "Configuration | None", data: object) -> None:
+def check_single_node_log(configuration: Configuration | None, data: object) -> None:
     """Refuse to start a cluster member without a port for peers.
 
     It would wait for a leader for ever without any message.
@@ -126,7 +126,7 @@ def check_single_node_log(configuration: "Configuration | None", data: object) -
         )
 
 
-def _own(settings: "Settings") -> Member:
+def _own(settings: Settings) -> Member:
     if settings.port == 0:
         raise SettingsError("--port 0 selects a random port that the other members cannot know: give --port a number")
     named = settings.advertise or join(settings.hosts[0], settings.port or 0)

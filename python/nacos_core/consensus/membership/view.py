@@ -1,22 +1,21 @@
 """State of the cluster as a node sees it, and the operations of administrators on its members."""
 
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
+from nacos_core._core import Log
+from nacos_core.consensus.distro.driver import DistroDriver
 from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
+from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.results.cluster import FollowerState, RaftState
+from nacos_core.system.supervision import Starter
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
-    from nacos_core._core import Log
-    from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.driver import ClusterDriver
-    from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.system.supervision import Starter
 
 _RESUME_SECONDS: Final = 5.0
 
@@ -33,14 +32,14 @@ class ClusterView:
     def __init__(
         self,
         *,
-        raft: "RaftDriver",
+        raft: RaftDriver,
         address: str,
         incarnation: int,
-        log: "Log",
-        cluster: "ClusterDriver | None",
-        distro: "DistroDriver",
-        nursery: "Starter",
-        process_events: "Callable[[], None]",
+        log: Log,
+        cluster: ClusterDriver | None,
+        distro: DistroDriver,
+        nursery: Starter,
+        process_events: Callable[[], None],
     ) -> None:
         self._raft = raft
         self._address = address
@@ -168,15 +167,15 @@ class ClusterView:
 
     # --- operations of administrators
 
-    def add(self, address: str, done: "Callable[[NacosCoreError | None], None]") -> None:
+    def add(self, address: str, done: Callable[[NacosCoreError | None], None]) -> None:
         """Add the node that waits at ``host:port``, or make the learner there a voter once it has caught up."""
         self._do(done, lambda cluster: cluster.add(address))
 
-    def remove(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
+    def remove(self, name: str, done: Callable[[NacosCoreError | None], None]) -> None:
         """Remove the member with this id or address."""
         self._do(done, lambda cluster: cluster.change_members(RemoveMember(self._id_of(name))))
 
-    def transfer(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
+    def transfer(self, name: str, done: Callable[[NacosCoreError | None], None]) -> None:
         """Make the voter with this id or address the leader; by default the one with the most complete log."""
         self._do(done, lambda cluster: cluster.hand_over(self._id_of(name) if name else ""))
 
@@ -201,7 +200,7 @@ class ClusterView:
         """Wait until this cluster is no paused copy."""
         await self._raft.wait_applied(lambda: not self.is_paused_copy)
 
-    def snapshot(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
+    def snapshot(self, name: str, done: Callable[[NacosCoreError | None], None]) -> None:
         """Take a snapshot of this node. ``name`` may be empty, or must be its own id or address."""
 
         async def take() -> None:
@@ -221,8 +220,8 @@ class ClusterView:
 
     def _do(
         self,
-        done: "Callable[[NacosCoreError | None], None]",
-        action: "Callable[[ClusterDriver], Awaitable[object]]",
+        done: Callable[[NacosCoreError | None], None],
+        action: Callable[[ClusterDriver], Awaitable[object]],
     ) -> None:
         cluster = self._cluster
         if cluster is None:
@@ -230,7 +229,7 @@ class ClusterView:
         else:
             self._run(done, lambda: action(cluster))
 
-    def _run(self, done: "Callable[[NacosCoreError | None], None]", action: "Callable[[], Awaitable[object]]") -> None:
+    def _run(self, done: Callable[[NacosCoreError | None], None], action: Callable[[], Awaitable[object]]) -> None:
         async def run() -> None:
             try:
                 await action()

@@ -5,10 +5,8 @@ guess: a connection to it counts only if the handshake shows the wanted node.
 """
 
 import ipaddress
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from collections.abc import Callable
+from typing import Final
 
 HOSTS_COUNT_MAX: Final = 256
 IPS_COUNT_MAX: Final = 2

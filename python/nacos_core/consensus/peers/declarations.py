@@ -41,7 +41,7 @@ class AnswerEnvelope(msgspec.Struct, frozen=True, array_like=True, tag_field="an
     body: bytes
 
 
-def name_of(kind: "type[Notice | Question[Any]]") -> str:
+def name_of(kind: type[Notice | Question[Any]]) -> str:
     """Return the tag of a notice or question."""
     tag = kind.__struct_config__.tag
     assert isinstance(tag, str), f"{kind.__name__} needs a tag"

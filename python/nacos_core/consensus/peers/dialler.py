@@ -1,30 +1,26 @@
 """Outgoing connections to peers: one for a single request, or a permanent one to a member."""
 
 import logging
+import random
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import msgspec
 import trio
 
 from nacos_core import limits
 from nacos_core.consensus.peers.address_book import AddressBook, host_of
 from nacos_core.consensus.peers.back_off import BackOff
-from nacos_core.consensus.peers.handshake import SECRET_REFUSALS
+from nacos_core.consensus.peers.handshake import SECRET_REFUSALS, Handshake
 from nacos_core.consensus.peers.mismatches import Mismatches, SecretDiffers
-from nacos_core.consensus.peers.wire import Wire
+from nacos_core.consensus.peers.wire import Callbacks, Wire
 from nacos_core.errors import HandshakeRefused, PeerUnreachable
 
 if TYPE_CHECKING:
-    import random
-    from collections.abc import Callable
-
-    import msgspec
-
     from nacos_core.consensus.peers.addresses import PeerAddress
-    from nacos_core.consensus.peers.handshake import Handshake
     from nacos_core.consensus.peers.network import Connection, Network
     from nacos_core.consensus.peers.secrets import Secrets
-    from nacos_core.consensus.peers.wire import Callbacks
 
 _logger = logging.getLogger(__name__)
 
@@ -38,7 +34,7 @@ class DialRefused(PeerUnreachable):
 
 class _Opened(NamedTuple):
     wire: Wire
-    connection: "Connection"
+    connection: Connection
 
 
 def make_refusal(reason: str) -> HandshakeRefused:
@@ -46,7 +42,7 @@ def make_refusal(reason: str) -> HandshakeRefused:
     return (SecretDiffers if reason in SECRET_REFUSALS else HandshakeRefused)(reason)
 
 
-async def run_handshake(connection: "Connection", handshake: "Handshake") -> None:
+async def run_handshake(connection: Connection, handshake: Handshake) -> None:
     """Run a handshake to its end. There is no time limit. The stream stays open even after a failure.
 
     Raises:
@@ -77,12 +73,12 @@ class Dialler:
 
     def __init__(
         self,
-        network: "Network",
-        new_handshake: "Callable[[bool], Handshake]",
+        network: Network,
+        new_handshake: Callable[[bool], Handshake],
         frame_type: object,
-        callbacks: "Callbacks",
+        callbacks: Callbacks,
         book: AddressBook,
-        secrets: "Secrets",
+        secrets: Secrets,
         mismatches: Mismatches,
     ) -> None:
         self._secrets, self._mismatches = secrets, mismatches
@@ -92,7 +88,7 @@ class Dialler:
         self._frame_type = frame_type
         self._callbacks = callbacks
 
-    async def open(self, address: "PeerAddress", node_id: str = "") -> Wire:
+    async def open(self, address: PeerAddress, node_id: str = "") -> Wire:
         """Connect and authenticate within the time limits. The caller must run the returned wire.
 
         If the host name does not lead to the wanted node at once, the addresses in the book are tried as well. If none
@@ -122,7 +118,7 @@ class Dialler:
             self._book.note(address.host, host_of(connection.remote))
         return wire
 
-    def make_wire(self, connection: "Connection", handshake: "Handshake") -> Wire:
+    def make_wire(self, connection: Connection, handshake: Handshake) -> Wire:
         """Return the wire after a successful handshake of either side. See ``Secrets.settle`` for the exceptions."""
         assert handshake.peer is not None, "a successful handshake identifies the peer"
         key = self._secrets.settle(handshake)
@@ -130,9 +126,7 @@ class Dialler:
         wire.is_valid = partial(self._secrets.is_valid, handshake.secret, key)
         return wire
 
-    async def _open_any(
-        self, address: "PeerAddress", ips: tuple[str, ...], is_wanted: "Callable[[Wire], bool]"
-    ) -> _Opened:
+    async def _open_any(self, address: PeerAddress, ips: tuple[str, ...], is_wanted: Callable[[Wire], bool]) -> _Opened:
         opened: list[_Opened] = []
         result: _Opened | PeerUnreachable | None = None
         name_failed = trio.Event()
@@ -181,7 +175,7 @@ class Dialler:
             raise result
         return result
 
-    async def _open_at(self, address: "PeerAddress") -> _Opened:
+    async def _open_at(self, address: PeerAddress) -> _Opened:
         connection = await self._connect(address)
         try:
             return await self._prove(address, connection, uses_old=connection.has_old_secret)
@@ -190,7 +184,7 @@ class Dialler:
                 raise
         return await self._prove(address, await self._connect(address), uses_old=True)
 
-    async def _connect(self, address: "PeerAddress") -> "Connection":
+    async def _connect(self, address: PeerAddress) -> Connection:
         try:
             with trio.fail_after(limits.PEER_DIAL_SECONDS):
                 return await self._network.dial(address)
@@ -200,7 +194,7 @@ class Dialler:
             kind = DialRefused if isinstance(error, ConnectionRefusedError) else PeerUnreachable
             raise kind(f"{address} cannot be reached: {error.strerror or error}") from None
 
-    async def _prove(self, address: "PeerAddress", connection: "Connection", *, uses_old: bool) -> _Opened:
+    async def _prove(self, address: PeerAddress, connection: Connection, *, uses_old: bool) -> _Opened:
         handshake = self._new_handshake(connection.is_local)
         try:
             if uses_old:
@@ -226,7 +220,7 @@ class Link:
     """A permanent connection to one member, kept while ``run`` runs."""
 
     def __init__(
-        self, node_id: str, address: "PeerAddress", dialler: Dialler, callbacks: "Callbacks", rng: "random.Random"
+        self, node_id: str, address: PeerAddress, dialler: Dialler, callbacks: Callbacks, rng: random.Random
     ) -> None:
         self.node_id = node_id
         self.address = address
@@ -245,7 +239,7 @@ class Link:
         self._woken = trio.Event()
         self._last_warning = ""
 
-    def send(self, message: "msgspec.Struct") -> int:
+    def send(self, message: msgspec.Struct) -> int:
         """Queue a message and return its size in bytes; 0 if there is no connection or the queue is full."""
         return 0 if self.wire is None else self.wire.notify(message)
 

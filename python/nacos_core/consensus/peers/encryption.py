@@ -39,7 +39,7 @@ class EncryptedNetwork:
         is_required: encrypt even within one machine, and accept no plain connection there.
     """
 
-    def __init__(self, network: "Network", secrets: "Secrets", *, is_required: bool) -> None:
+    def __init__(self, network: Network, secrets: Secrets, *, is_required: bool) -> None:
         self._network = network
         assert secrets.current is not None, "the keys are derived from a secret"
         self._secrets = secrets
@@ -49,7 +49,7 @@ class EncryptedNetwork:
             self._both_tls = MemberTls(_derive_seed(secrets.current), _derive_seed(secrets.old))
         self._is_required = is_required
 
-    async def dial(self, address: "PeerAddress") -> "Connection":
+    async def dial(self, address: PeerAddress) -> Connection:
         """See ``Network.dial``.
 
         Raises:
@@ -62,7 +62,7 @@ class EncryptedNetwork:
                 raise
         return (await self._dial(address, self._old_tls))._replace(has_old_secret=True)
 
-    async def _dial(self, address: "PeerAddress", tls: MemberTls) -> "Connection":
+    async def _dial(self, address: PeerAddress, tls: MemberTls) -> Connection:
         connection = await self._network.dial(address)
         if connection.is_local and not self._is_required:
             return connection
@@ -80,7 +80,7 @@ class EncryptedNetwork:
             raise
         return connection._replace(stream=stream)
 
-    def listen(self, address: "PeerAddress") -> "EncryptedListener":
+    def listen(self, address: PeerAddress) -> EncryptedListener:
         """See ``Network.listen``."""
         return EncryptedListener(self._network.listen(address), self._accept, is_required=self._is_required)
 
@@ -95,20 +95,20 @@ def _derive_seed(secret: bytes) -> bytes:
 class EncryptedListener:
     """Accepts encrypted connections, and plain ones from this machine unless ``is_required``."""
 
-    def __init__(self, listener: "Listener", new_session: Callable[[], TlsSession], *, is_required: bool) -> None:
+    def __init__(self, listener: Listener, new_session: Callable[[], TlsSession], *, is_required: bool) -> None:
         self._listener = listener
         self._new_session = new_session
         self._is_required = is_required
 
     @property
-    def address(self) -> "PeerAddress":
+    def address(self) -> PeerAddress:
         """See ``Listener.address``."""
         return self._listener.address
 
-    async def serve(self, handler: "Handler") -> None:
+    async def serve(self, handler: Handler) -> None:
         """See ``Listener.serve``."""
 
-        async def serve_one(connection: "Connection") -> None:
+        async def serve_one(connection: Connection) -> None:
             refusal = "" if connection.is_local and not self._is_required else _ENCRYPTION_REQUIRED
             stream = TlsStream(connection.stream, self._new_session(), plain_refusal=refusal)
             await handler(connection._replace(stream=stream))
@@ -154,7 +154,7 @@ class TlsStream(trio.abc.Stream):
             if not await self._read():
                 raise trio.BrokenResourceError("closed by the other side during the handshake")
 
-    async def send_all(self, data: "bytes | bytearray | memoryview") -> None:
+    async def send_all(self, data: bytes | bytearray | memoryview) -> None:
         """See ``trio.abc.SendStream``."""
         await self._write(bytes(data))
 

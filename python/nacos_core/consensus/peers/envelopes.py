@@ -30,7 +30,7 @@ _encode = msgspec.msgpack.Encoder().encode
 class Envelopes:
     """The declared notices and questions of one node, with their handlers."""
 
-    def __init__(self, peers: "Peers") -> None:
+    def __init__(self, peers: Peers) -> None:
         self._peers = peers
         self._listeners: dict[str, tuple[type, Callable[[str, Any], None]]] = {}
         self._handlers: dict[str, tuple[type, RequestHandler]] = {}
@@ -39,7 +39,7 @@ class Envelopes:
         """Call ``handler`` with the id of the sender and the notice, for each notice of this type."""
         self._listeners[name_of(kind)] = (kind, handler)
 
-    def answer(self, kind: "type[Question[Any]]", handler: "RequestHandler") -> None:
+    def answer(self, kind: type[Question[Any]], handler: RequestHandler) -> None:
         """Register the handler of a type of question."""
         self._handlers[name_of(kind)] = (kind, handler)
 
@@ -47,7 +47,7 @@ class Envelopes:
         """Queue a notice and return its size in bytes; 0 if it was dropped."""
         return self._peers.send(node_id, pack(notice))
 
-    async def ask(self, node_id: str, question: "Question[Any]", seconds: float) -> Any:
+    async def ask(self, node_id: str, question: Question[Any], seconds: float) -> Any:
         """Return the answer of a member. See ``Peers.ask`` for the exceptions."""
         kind = type(question)
         envelope = QuestionEnvelope(name_of(kind), _encode(question))
@@ -60,9 +60,7 @@ class Envelopes:
             kind, handler = self._listeners[envelope.name]
             handler(sender_id, unpack(envelope.body, kind))
 
-    def handle_question(
-        self, peer: "Identity", envelope: QuestionEnvelope
-    ) -> AnswerEnvelope | Awaitable[AnswerEnvelope]:
+    def handle_question(self, peer: Identity, envelope: QuestionEnvelope) -> AnswerEnvelope | Awaitable[AnswerEnvelope]:
         """Return the answer of the question's handler. Raise CallRefused if it has none."""
         if envelope.name not in self._handlers:
             raise CallRefused(f"this node does not support {envelope.name}")

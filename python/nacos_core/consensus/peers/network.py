@@ -80,7 +80,7 @@ class TcpNetwork:
             raise OSError(0, "invalid host name") from None
         return _connection(stream)
 
-    def listen(self, address: PeerAddress) -> "TcpListener":
+    def listen(self, address: PeerAddress) -> TcpListener:
         """See ``Network.listen``. It listens on every address of the host name."""
         places = resolve(address.host)
         sockets: list[socket.socket] = []

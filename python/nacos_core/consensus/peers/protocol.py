@@ -4,7 +4,7 @@ An unknown frame ends the connection, so ``PROTOCOL`` does not grow: new message
 """
 
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias, Union, get_args
+from typing import Any, Final, Union, get_args
 
 import msgspec
 
@@ -47,7 +47,7 @@ class Error(_Frame, frozen=True, tag=3):
     reason: str
 
 
-AnyFrame: TypeAlias = "Notify[Any] | Request[Any] | Response[Any] | Error"
+type AnyFrame = Notify[Any] | Request[Any] | Response[Any] | Error
 
 
 @dataclass(frozen=True, slots=True)

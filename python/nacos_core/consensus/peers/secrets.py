@@ -75,8 +75,8 @@ class Secrets:
         old: bytes | None = None,
         *,
         overlap_ms: int = 0,
-        storage: "Storage | None" = None,
-        wall_clock: "WallClock" = lambda: 0,
+        storage: Storage | None = None,
+        wall_clock: WallClock = lambda: 0,
         rekey: Callable[[bytes], None] = lambda key: None,
     ) -> None:
         self.current, self._old = current, old
@@ -116,7 +116,7 @@ class Secrets:
         retired_id = self.overlap.old_id if self.overlap is not None and self.overlap.state == "retired" else ""
         return msgspec.msgpack.encode(_Notes(self._kept, retired_id)) if self._kept or retired_id else b""
 
-    def settle(self, handshake: "Handshake") -> bytes:
+    def settle(self, handshake: Handshake) -> bytes:
         """Follow the notes of a successful handshake. Return the key of digests, which the other side chooses too.
 
         Raises:

@@ -6,14 +6,13 @@ replicated write.
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeAlias
 
 import trio
 
 from nacos_core.limits import PEER_RECEIVE_BYTES
 from nacos_core.system.platforms import PLATFORM
 
-SendNowait: TypeAlias = Callable[[bytes], bool]
+type SendNowait = Callable[[bytes], bool]
 
 
 def find_send_nowait(stream: trio.abc.Stream) -> SendNowait | None:

@@ -6,14 +6,16 @@ the connection that they opened.
 """
 
 import logging
+import random
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+import msgspec
 import trio
 
 from nacos_core import limits
 from nacos_core.consensus.peers.address_book import AddressBook, host_of
-from nacos_core.consensus.peers.addresses import is_loopback_host
+from nacos_core.consensus.peers.addresses import PeerAddress, is_loopback_host
 from nacos_core.consensus.peers.dialler import Dialler, Link, run_handshake
 from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
 from nacos_core.consensus.peers.mismatches import Mismatches
@@ -24,11 +26,6 @@ from nacos_core.errors import HandshakeRefused, NacosCoreError, OutcomeUnknown, 
 from nacos_core.system.supervision import Supervisor
 
 if TYPE_CHECKING:
-    import random
-
-    import msgspec
-
-    from nacos_core.consensus.peers.addresses import PeerAddress
     from nacos_core.consensus.peers.network import Connection, Listener, Network
     from nacos_core.consensus.peers.secrets import Secrets
 
@@ -44,7 +41,7 @@ class PeerState(NamedTuple):
     """The state of the connection to one member."""
 
     node_id: str
-    address: "PeerAddress"
+    address: PeerAddress
     is_connected: bool
     dropped_count: int
     """Messages to it that were dropped since its address was set."""
@@ -65,11 +62,11 @@ class Peers:
     def __init__(
         self,
         *,
-        network: "Network",
+        network: Network,
         identity: Callable[[], Identity],
-        secrets: "Secrets",
+        secrets: Secrets,
         random_bytes: Callable[[int], bytes],
-        rng: "random.Random",
+        rng: random.Random,
         callbacks: Callbacks | None = None,
         protocol: Protocol = PROTOCOL,
         supervisor: Supervisor | None = None,
@@ -103,7 +100,7 @@ class Peers:
         self._accepted: dict[Wire, None] = {}
         self._warned_until: dict[tuple[str, str], float] = {}
 
-    async def run(self, listener: "Listener | None" = None) -> None:
+    async def run(self, listener: Listener | None = None) -> None:
         """Connect to the members and serve ``listener`` until cancelled, then close all connections.
 
         Raises:
@@ -121,7 +118,7 @@ class Peers:
         finally:
             self._nursery = None
 
-    def set_members(self, addresses: "Mapping[str, PeerAddress]") -> None:
+    def set_members(self, addresses: Mapping[str, PeerAddress]) -> None:
         """Set the nodes to keep connections to, by node id. This node itself may be included and is ignored.
 
         Connections to unchanged addresses stay open, and so do accepted connections.
@@ -137,7 +134,7 @@ class Peers:
                 self._links[node_id] = link
                 self._keep(link)
 
-    def send(self, node_id: str, message: "msgspec.Struct") -> int:
+    def send(self, node_id: str, message: msgspec.Struct) -> int:
         """Queue a message without waiting. It may be lost, but messages on one connection arrive in order.
 
         If there is no outgoing connection to the node, because it is not a member or was not reached yet, the message
@@ -159,7 +156,7 @@ class Peers:
             link.dropped_count += 1
         return 0
 
-    def send_now(self, messages: "Iterable[tuple[str, msgspec.Struct]]") -> None:
+    def send_now(self, messages: Iterable[tuple[str, msgspec.Struct]]) -> None:
         """Send messages like ``send``, but if possible in this call, with one write for each receiver."""
         by_receiver: dict[str, list[msgspec.Struct]] = {}
         for node_id, message in messages:
@@ -170,7 +167,7 @@ class Peers:
             for message in left:
                 self.send(node_id, message)
 
-    async def ask(self, node_id: str, request: "msgspec.Struct", *, seconds: float = limits.PEER_CALL_SECONDS) -> Any:
+    async def ask(self, node_id: str, request: msgspec.Struct, *, seconds: float = limits.PEER_CALL_SECONDS) -> Any:
         """Send a request to a connected member and return its response. If this is cancelled, the outcome is unknown.
 
         Raises:
@@ -185,7 +182,7 @@ class Peers:
         return await _ask(link.wire, request, seconds)
 
     async def call(
-        self, address: "PeerAddress", request: "msgspec.Struct", *, seconds: float = limits.PEER_CALL_SECONDS
+        self, address: PeerAddress, request: msgspec.Struct, *, seconds: float = limits.PEER_CALL_SECONDS
     ) -> Any:
         """Send a request to the node at an address and return its response. This also works without ``run``.
 
@@ -274,7 +271,7 @@ class Peers:
             if wire is not None and wire.peer.version < version_min:
                 wire.end()
 
-    async def accept(self, connection: "Connection") -> None:
+    async def accept(self, connection: Connection) -> None:
         """Serve one accepted connection until it ends, and close its stream."""
         if self._unproven_count >= PEER_UNPROVEN_COUNT_MAX:
             self._warn(connection, "too many unauthenticated connections")
@@ -294,7 +291,7 @@ class Peers:
         finally:
             del self._accepted[wire]
 
-    async def _prove(self, connection: "Connection") -> Wire | None:
+    async def _prove(self, connection: Connection) -> Wire | None:
         handshake = self._new_handshake(is_dialling=False, is_local=connection.is_local)
         wire: Wire | None = None
         self._unproven_count += 1
@@ -322,7 +319,7 @@ class Peers:
             if wire is not None and not wire.is_valid():
                 wire.end()
 
-    def _note_address(self, peer: Identity, connection: "Connection") -> None:
+    def _note_address(self, peer: Identity, connection: Connection) -> None:
         is_usable = peer.listening_ip and (connection.is_local or not is_loopback_host(peer.listening_ip))
         self.book.note(host_of(peer.address), peer.listening_ip if is_usable else host_of(connection.remote))
 
@@ -350,7 +347,7 @@ class Peers:
             version_min=self._version_min,
         )
 
-    def _warn(self, connection: "Connection", reason: str) -> None:
+    def _warn(self, connection: Connection, reason: str) -> None:
         # Any host can connect as often as it likes. Limit the log lines per host.
         host = connection.remote.rpartition(":")[0]
         now = trio.current_time()
@@ -362,7 +359,7 @@ class Peers:
         _logger.warning("refused the connection of a peer: %s: address=%s", reason, connection.remote)
 
 
-async def _ask(wire: Wire, request: "msgspec.Struct", seconds: float) -> Any:
+async def _ask(wire: Wire, request: msgspec.Struct, seconds: float) -> Any:
     try:
         with trio.fail_after(seconds):
             return await wire.ask(request)

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 from inspect import isawaitable
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 import trio
@@ -27,7 +27,7 @@ RECEIVING_SECONDS: Final = 0.025
 """Interval of ``Callbacks.on_receiving``."""
 _LONG_PIECE_BYTES: Final = 16 * 1024
 
-RequestHandler: TypeAlias = Callable[[Identity, Any], msgspec.Struct | Awaitable[msgspec.Struct]]
+type RequestHandler = Callable[[Identity, Any], msgspec.Struct | Awaitable[msgspec.Struct]]
 
 
 def _nothing(*_: object) -> None:
@@ -204,7 +204,7 @@ class Wire:
             if report_at is not None or is_only_sign:
                 self._callbacks.on_receiving(self.peer.node_id)
 
-    def _handle_frame(self, frame: "AnyFrame", nursery: trio.Nursery) -> None:
+    def _handle_frame(self, frame: AnyFrame, nursery: trio.Nursery) -> None:
         match frame:
             case Request(number, request):
                 self._handle_request(number, request, nursery)
@@ -239,7 +239,7 @@ class Wire:
         finally:
             self._handling_count -= 1
 
-    def _put(self, frame: "AnyFrame") -> int:
+    def _put(self, frame: AnyFrame) -> int:
         data = encode(frame)
         if not self._outbox.put(data):
             return 0
@@ -250,7 +250,7 @@ class Wire:
 @dataclass(slots=True)
 class _PendingRequest:
     completed: trio.Event = field(default_factory=trio.Event)
-    outcome: "Response[Any] | Error | None" = None
+    outcome: Response[Any] | Error | None = None
 
 
 def _error_frame(number: int, request: object, error: Exception) -> Error:

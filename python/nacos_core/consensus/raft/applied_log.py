@@ -3,17 +3,15 @@
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import EntryRun, Log
 from nacos_core.consensus.raft import entries, snapshots
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.consensus.raft.interfaces import StateMachine
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.replication.stream import Stream
-
-if TYPE_CHECKING:
-    from nacos_core._core import EntryRun, Log
 
 APPLY_BYTES: Final = 4 * 1024 * 1024
 """Bytes of entries read from the log at once while applying."""
@@ -27,7 +25,7 @@ class AppliedLog(ABC):
         *,
         node_id: str,
         incarnation: int,
-        log: "Log",
+        log: Log,
         state_machine: StateMachine,
         writes: PendingWrites,
         schedule: snapshots.Schedule,
@@ -91,7 +89,7 @@ class AppliedLog(ABC):
             if index == self.last_applied:
                 callback()
 
-    def _apply(self, run: "EntryRun", now: float) -> None:
+    def _apply(self, run: EntryRun, now: float) -> None:
         """Apply writes that are certainly new at once, and all other entries one by one."""
         self._schedule.log_bytes += run.payload_bytes
         self.applied_bytes += run.payload_bytes
@@ -101,7 +99,7 @@ class AppliedLog(ABC):
                 self.last_applied = index
                 self._apply_entry(index, payload, now)
 
-    def _apply_writes(self, run: "EntryRun") -> bool:
+    def _apply_writes(self, run: EntryRun) -> bool:
         """Apply the writes of one origin. Return False and apply nothing if they must go one by one."""
         if run.origin is None or run.stamps[0] < self.last_stamp_ms:
             return False

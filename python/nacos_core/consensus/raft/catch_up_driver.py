@@ -2,15 +2,13 @@
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core.consensus.raft.pending_reads import ReadCallback
 from nacos_core.consensus.raft.replica import Replica
-
-if TYPE_CHECKING:
-    from nacos_core.errors import NacosCoreError
+from nacos_core.errors import NacosCoreError
 
 LEADER_WAIT_SECONDS: Final = 3.0
 """How long a starting member waits for a leader: enough to connect, and for an election with the default timeouts."""

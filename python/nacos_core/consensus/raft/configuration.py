@@ -94,7 +94,7 @@ class DemoteMember(msgspec.Struct, frozen=True, array_like=True, tag="demote"):
     node_id: str
 
 
-MemberChange: TypeAlias = (
+type MemberChange = (
     AddMember
     | EnrolMember
     | PromoteMember
@@ -128,7 +128,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     """The clusters from which this one was recovered. Their members yield when they return."""
 
     @staticmethod
-    def make(cluster_id: str, members: "list[Member]", founding_version: int = 0) -> "Configuration":
+    def make(cluster_id: str, members: list[Member], founding_version: int = 0) -> Configuration:
         """Return a first configuration. Its members are sorted, so that equal configurations compare equal."""
         primary_site = members[0].site if members else ""
         return Configuration(cluster_id, (), founding_version, primary_site=primary_site)._with(members)
@@ -209,7 +209,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         """Return the member with this address."""
         return next((member for member in self.members if member.address == address), None)
 
-    def changed(self, change: MemberChange, live: Collection[str] | None = None) -> "Configuration":
+    def changed(self, change: MemberChange, live: Collection[str] | None = None) -> Configuration:
         """Return the configuration after ``change``, which adds or removes at most one vote.
 
         Args:
@@ -228,7 +228,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             after._check_majority(live)
         return after
 
-    def taken_over(self, takeover: Takeover) -> "Configuration":
+    def taken_over(self, takeover: Takeover) -> Configuration:
         """Return the configuration after a forced promotion: exactly the members of that site vote."""
         site = takeover.site
         members = [replace(each, part="voter" if each.site == site else "learner") for each in self.members]
@@ -245,7 +245,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
                 f"`nacos-core cluster remove {silent[0]}` if that member is gone for good"
             )
 
-    def _after(self, change: MemberChange) -> "Configuration":
+    def _after(self, change: MemberChange) -> Configuration:
         match change:
             case AddMember(member):
                 return self._added(member)
@@ -284,7 +284,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         return self.cluster_id, members, self.founding_version, self.is_paused_copy
 
     @staticmethod
-    def decode(payload: bytes) -> "Configuration":
+    def decode(payload: bytes) -> Configuration:
         """Decode a log entry. Raise ValueError if it is invalid or contains no voters."""
         try:
             configuration = _DECODER.decode(memoryview(payload)[1:])
@@ -294,7 +294,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise ValueError("a configuration has no voters")
         return configuration
 
-    def _added(self, member: Member) -> "Configuration":
+    def _added(self, member: Member) -> Configuration:
         if member.part == "voter":
             raise MembershipChangeError("a new member must not be a voter; it is promoted once it has caught up")
         if self.find(member.node_id) is not None:
@@ -303,27 +303,27 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         rest = self if stale is None else self._without_voter(stale.node_id)
         return self._with([*rest.members, member])
 
-    def _promoted(self, site: str) -> "Configuration":
+    def _promoted(self, site: str) -> Configuration:
         members = [
             each if each.part == "voter" else replace(each, part="joining" if each.site == site else "learner")
             for each in self.members
         ]
         return replace(self._with(members), primary_site=site)
 
-    def _without_voter(self, node_id: str) -> "Configuration":
+    def _without_voter(self, node_id: str) -> Configuration:
         if self.voters == (node_id,):
             raise MembershipChangeError(f"node {node_id} is the only voter")
         kept = [member for member in self.members if member.node_id != node_id]
         return self._with(kept)
 
-    def _replaced(self, member: Member) -> "Configuration":
+    def _replaced(self, member: Member) -> Configuration:
         kept = [other for other in self.members if other.node_id != member.node_id]
         return self._with([*kept, member])
 
-    def _with(self, members: list[Member]) -> "Configuration":
+    def _with(self, members: list[Member]) -> Configuration:
         return replace(self, members=tuple(sorted(members, key=lambda member: member.node_id)))
 
-    def _moved(self, move: MoveMember) -> "Configuration":
+    def _moved(self, move: MoveMember) -> Configuration:
         member, other = self.require(move.node_id), self.at(move.address)
         moved = self._replaced(replace(member, address=move.address, peer_port=move.peer_port))
         if other is None or other is member:

@@ -5,17 +5,26 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final
 
+import msgspec
 import trio
 
-from nacos_core._core import LogError
+from nacos_core._core import Log, LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.catch_up_driver import POLL_SECONDS, wait_for_leader
+from nacos_core.consensus.raft.configuration import Configuration, MemberChange
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.job_driver import JobDriver, KeepChanges
 from nacos_core.consensus.raft.jobs import Job
-from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
+from nacos_core.consensus.raft.messages import (
+    Forward,
+    ForwardRefused,
+    Heartbeat,
+    HeartbeatResponse,
+    InstallSnapshot,
+    ReplicaMessage,
+)
 from nacos_core.consensus.raft.outcomes import Outcomes
 from nacos_core.consensus.raft.replay_watch import ReplayWatch
 from nacos_core.consensus.raft.replica import Replica
@@ -31,22 +40,14 @@ from nacos_core.errors import (
     NotReady,
 )
 from nacos_core.replication.commands import Outcome
+from nacos_core.replication.proposals import Complete
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
-from nacos_core.system.stalls import NO_LEADER
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.stalls import NO_LEADER, Stalls
+from nacos_core.system.storage import LogSync
+from nacos_core.system.supervision import Supervisor
 from nacos_core.system.troubles import Trouble
-
-if TYPE_CHECKING:
-    import msgspec
-
-    from nacos_core._core import Log
-    from nacos_core.consensus.raft.configuration import Configuration, MemberChange
-    from nacos_core.consensus.raft.messages import ReplicaMessage
-    from nacos_core.replication.proposals import Complete
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.stalls import Stalls
-    from nacos_core.system.storage import LogSync
-    from nacos_core.system.supervision import Supervisor
 
 COMMAND_BYTES_MAX: Final = 30 * 1024 * 1024
 """A message between members has at most 32 MiB, and may carry 1 MiB of other entries, too."""
@@ -63,7 +64,7 @@ COMMIT_IDLE_SECONDS: Final = 0.1
 _WITH_VISIBILITY: Final = (Heartbeat, HeartbeatResponse)
 
 
-Admit: TypeAlias = "Callable[[msgspec.Raw, Callable[[NacosCoreError | None], None]], None]"
+type Admit = Callable[[msgspec.Raw, Callable[[NacosCoreError | None], None]], None]
 
 
 class RaftDriver:
@@ -88,16 +89,16 @@ class RaftDriver:
         self,
         *,
         replica: Replica,
-        log: "Log",
-        sync: "LogSync",
-        send: "Callable[[list[tuple[str, ReplicaMessage]]], None]",
+        log: Log,
+        sync: LogSync,
+        send: Callable[[list[tuple[str, ReplicaMessage]]], None],
         process_events: Callable[[], None],
         synced: Callable[[], None],
         contradicted: Callable[[], None],
         send_responses: Callable[[], None] | None,
-        run_in_thread: "ThreadRunner",
-        supervisor: "Supervisor",
-        stalls: "Stalls | None" = None,
+        run_in_thread: ThreadRunner,
+        supervisor: Supervisor,
+        stalls: Stalls | None = None,
         is_connected: Callable[[str], bool] = lambda node_id: False,
         admit_forwarded: Admit,
         has_listeners: Callable[[], bool],
@@ -147,7 +148,7 @@ class RaftDriver:
 
     # --- requests of clients ---------------------------------------------------------------------------------------
 
-    def propose(self, encoded: bytes, complete: "Complete") -> None:
+    def propose(self, encoded: bytes, complete: Complete) -> None:
         """Queue an entry until ``flush``. ``complete`` receives its outcome or an error. Only ``Writes`` calls this."""
         if self._is_stopped:
             _call(complete, NotReady("the node is stopping"))
@@ -167,7 +168,7 @@ class RaftDriver:
         if machine.state.hard_state_ticket <= self.replica.synced_ticket:  # otherwise a crash could lose the term
             self._send([(to, self._visibility.stamp(heartbeat, to)) for to in machine.peers])
 
-    def propose_all(self, entries: "Sequence[bytes]", completes: "Sequence[Complete]") -> None:
+    def propose_all(self, entries: Sequence[bytes], completes: Sequence[Complete]) -> None:
         """Queue several small entries, like ``propose``."""
         if self._is_stopped:
             for encoded, complete in zip(entries, completes, strict=True):
@@ -182,7 +183,7 @@ class RaftDriver:
         else:
             self.replica.read(self._supervisor.guard("reads", confirmed), self._now())
 
-    async def change(self, change: "MemberChange") -> "Configuration":
+    async def change(self, change: MemberChange) -> Configuration:
         """Change the membership; only at the leader. If this is cancelled, the outcome is unknown.
 
         Raises:
@@ -289,7 +290,7 @@ class RaftDriver:
 
     # --- events ----------------------------------------------------------------------------------------------------
 
-    def receive(self, sender_id: str, message: "ReplicaMessage") -> None:
+    def receive(self, sender_id: str, message: ReplicaMessage) -> None:
         """Handle a message of a peer. Call ``process_messages`` after the last available one.
 
         Raises:
@@ -330,7 +331,7 @@ class RaftDriver:
         self.replica.receiving(sender_id, self._now())
 
     @property
-    def log(self) -> "Log":
+    def log(self) -> Log:
         """The log of this node."""
         return self._log
 
@@ -372,7 +373,7 @@ class RaftDriver:
         term = self.replica.machine.current_term
         return term if self.replica.leader_id and self._log.term_at(self.replica.last_applied) == term else None
 
-    def bootstrap(self, configuration: "Configuration") -> None:
+    def bootstrap(self, configuration: Configuration) -> None:
         """Set the first configuration of the cluster."""
         self.replica.bootstrap(configuration, self._now())
         self._wake_waiters()
@@ -541,7 +542,7 @@ class RaftDriver:
         self._note_applied(self._now())
         self._process_events()
 
-    def _check_sync(self, stalls: "Stalls", now: float) -> None:
+    def _check_sync(self, stalls: Stalls, now: float) -> None:
         """Hand over if the disk hangs while a majority stores entries without this leader."""
         stalls.check_sync(now, is_disk_full=bool(self.replica.disk_full))
         if stalls.is_sync_hanging and self.replica.commit_index > self._log.synced_index:
@@ -616,7 +617,7 @@ class RaftDriver:
             change(NO_LEADER, self._now())
 
 
-def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:
+def _call(complete: Complete, result: Outcome | NacosCoreError) -> None:
     try:
         complete(result)
     except Exception:

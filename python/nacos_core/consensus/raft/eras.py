@@ -29,7 +29,7 @@ class Takeover(msgspec.Struct, frozen=True, array_like=True):
     former_ids: tuple[str, ...] = ()
     """The members that had no say in it. They may have entries that the new era lacks."""
 
-    def is_among(self, takeovers: "Sequence[Takeover]") -> bool:
+    def is_among(self, takeovers: Sequence[Takeover]) -> bool:
         """Return whether one of these describes the same promotion."""
         return any(
             (each.site, each.last_index, each.last_term) == (self.site, self.last_index, self.last_term)
@@ -68,7 +68,7 @@ def find_first_index(takeover: Takeover, term: int) -> int:
     return takeover.last_index + (era_of(term) - era_of(takeover.last_term)) * ERA_ENTRIES
 
 
-def find_divergence(log: "Log", own: Sequence[Takeover], theirs: Sequence[Takeover]) -> Divergence | None:
+def find_divergence(log: Log, own: Sequence[Takeover], theirs: Sequence[Takeover]) -> Divergence | None:
     """Return where a log differs from that of a later era; None if that era has all its committed entries.
 
     Args:

@@ -2,26 +2,22 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, TypeAlias
 
 import trio
 
 from nacos_core import limits
-from nacos_core._core import LogError, LogFailed, LogFull
+from nacos_core._core import Log, LogError, LogFailed, LogFull
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.eras import Divergence
 from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import ApplyFailed, DiskFull, NotReady
 from nacos_core.replication.stream import Stream
-
-if TYPE_CHECKING:
-    from nacos_core._core import Log
-    from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.system.services import ThreadRunner
+from nacos_core.system.services import ThreadRunner
 
 _logger = logging.getLogger("nacos_core.consensus.raft.driver")  # operators set levels by this name
 
-KeepChanges: TypeAlias = Callable[[Divergence], Awaitable[None]]
+type KeepChanges = Callable[[Divergence], Awaitable[None]]
 """Saves the changes that only this member has. Log and state stay as they are until it returns."""
 
 
@@ -35,9 +31,9 @@ class JobDriver:
     def __init__(
         self,
         *,
-        replica: "Replica",
-        log: "Log",
-        run_in_thread: "ThreadRunner",
+        replica: Replica,
+        log: Log,
+        run_in_thread: ThreadRunner,
         on_installed: Callable[[], None],
     ) -> None:
         self.keepers: list[KeepChanges] = []

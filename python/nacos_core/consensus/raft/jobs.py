@@ -1,7 +1,6 @@
 """Slow tasks of a replica. The driver runs them in the background, and the replica continues meanwhile."""
 
 from collections.abc import Callable
-from typing import TypeAlias
 
 import msgspec
 
@@ -44,4 +43,4 @@ class BeginEra(msgspec.Struct, frozen=True):
     """Slow; may run in another thread."""
 
 
-Job: TypeAlias = LoadSnapshot | SaveSnapshot | RestoreSnapshot | BeginEra
+type Job = LoadSnapshot | SaveSnapshot | RestoreSnapshot | BeginEra

@@ -1,8 +1,10 @@
 """A Raft server as a state machine: checks the term of each event and dispatches it to the responsible part."""
 
+from collections.abc import Sequence
 from math import inf
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TypeAlias
 
+from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import ChangeResult, Effect, ProposalRefused, ReadIndexResult, TookOver
 from nacos_core.consensus.raft.elections import Elections
@@ -45,11 +47,6 @@ from nacos_core.consensus.raft.policy import Policy
 from nacos_core.consensus.raft.server import RaftServer
 from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from nacos_core._core import Log
-
 Response: TypeAlias = VoteResponse | AppendResponse | HeartbeatResponse | SnapshotResponse | TimeoutNow
 
 BOOTSTRAP_INDEX = 1
@@ -74,7 +71,7 @@ class Machine:
         self,
         *,
         node_id: str,
-        log: "Log",
+        log: Log,
         rng: RandomFloat,
         timing: Timing | None = None,
         snapshot: tuple[int, Configuration] | None = None,
@@ -280,7 +277,7 @@ class Machine:
         self.leading = None
         leading.reads.fail_all()
 
-    def _read_requested(self, read_ids: "Sequence[int]") -> None:
+    def _read_requested(self, read_ids: Sequence[int]) -> None:
         server = self._server
         if self.leading is not None:
             self.leading.reads.request("", read_ids)
@@ -394,7 +391,7 @@ class Machine:
                 pass
 
 
-def bootstrap(log: "Log", configuration: Configuration) -> None:
+def bootstrap(log: Log, configuration: Configuration) -> None:
     """Append the first configuration to an empty log. All initial members append the same entry, so it needs no vote.
 
     A member that starts late may already know a newer term, which is kept.

@@ -3,7 +3,7 @@
 import logging
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger("nacos_core.consensus.raft.driver")
 
-_Results: TypeAlias = "Iterator[tuple[PendingWrite, StoredOutcome | NacosCoreError]]"
+type _Results = Iterator[tuple[PendingWrite, StoredOutcome | NacosCoreError]]
 
 
 class Outcomes:
@@ -27,8 +27,8 @@ class Outcomes:
         self,
         replica: Replica,
         now: Callable[[], float],
-        stalls: "Stalls | None",
-        supervisor: "Supervisor",
+        stalls: Stalls | None,
+        supervisor: Supervisor,
         send_responses: Callable[[], None] | None,
     ) -> None:
         self._replica = replica
@@ -44,7 +44,7 @@ class Outcomes:
         """When the write that is being completed was applied here."""
         self._delay_recorded_at: float | None = None
 
-    def take(self, writes: Sequence[PendingWrite], results: "Sequence[Outcome | NacosCoreError]") -> None:
+    def take(self, writes: Sequence[PendingWrite], results: Sequence[Outcome | NacosCoreError]) -> None:
         """Complete writes, or keep them until the other members have applied them too. See ``Deliver``."""
         since, proposed = self.applying_since, writes[0].expires_at - WRITE_WAIT_SECONDS
         if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:

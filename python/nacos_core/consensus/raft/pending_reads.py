@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from math import inf
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -12,7 +12,7 @@ READ_WAIT_SECONDS: Final = 2.5
 READ_RETRY_SECONDS: Final = 0.1
 
 
-ReadCallback: TypeAlias = Callable[[NacosCoreError | None], None]
+type ReadCallback = Callable[[NacosCoreError | None], None]
 """Called with None when the read may be served from the applied state, or with the error."""
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from itertools import compress, repeat
 from math import inf
 from operator import attrgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -25,7 +25,7 @@ LARGE_BYTES: Final = 256 * 1024
 SLOW_LINK_BYTES_PER_SECOND: Final = 50_000
 """While a long message is under way, pending writes get the extra time that their size needs at this rate."""
 
-Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
+type Complete = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
 
 
@@ -51,7 +51,7 @@ class PendingWrite(msgspec.Struct):
     retry_at: float = 0.0
 
 
-Deliver: TypeAlias = Callable[[Sequence[PendingWrite], Sequence[Outcome | NacosCoreError]], None]
+type Deliver = Callable[[Sequence[PendingWrite], Sequence[Outcome | NacosCoreError]], None]
 """Completes writes, now or later. Their results are either all outcomes or all errors."""
 
 _command_of: Final = attrgetter("command")

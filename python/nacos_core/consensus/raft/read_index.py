@@ -1,14 +1,12 @@
 """Linearizable reads by ReadIndex (the thesis, section 6.4): no log entry, and one heartbeat round for many reads."""
 
 from collections import deque
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Sequence
+from typing import Protocol
 
 from nacos_core.consensus.raft.effects import ReadIndexResult
 from nacos_core.consensus.raft.messages import ReadIndexResponse
 from nacos_core.consensus.raft.server import RaftServer
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 
 class HeartbeatRounds(Protocol):
@@ -35,7 +33,7 @@ class ReadIndex:
         self._waiting: deque[tuple[int, int, str, tuple[int, ...]]] = deque()
         """Heartbeat round that must be confirmed, read index, origin, ids of the reads."""
 
-    def request(self, origin_id: str, read_ids: "Sequence[int]") -> None:
+    def request(self, origin_id: str, read_ids: Sequence[int]) -> None:
         """Add reads. They are confirmed by a heartbeat round that begins after this call."""
         self._deferred.append((origin_id, tuple(read_ids)))
         self.committed()

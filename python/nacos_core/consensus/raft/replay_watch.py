@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 class ReplayWatch:
     """Watches a replica that has just loaded its snapshot. Both checks raise DataTooLarge."""
 
-    def __init__(self, replica: "Replica", log: "Log") -> None:
+    def __init__(self, replica: Replica, log: Log) -> None:
         self._replica, self._log = replica, log
         self._watch = LoadWatch()
         self._restored_bytes = replica.applied_bytes

@@ -5,10 +5,11 @@ messages in its outbox. The trio driver and the simulation run the same rules th
 """
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
+from nacos_core._core import Log
 from nacos_core.consensus.raft import entries, snapshots
 from nacos_core.consensus.raft.applied_log import APPLY_BYTES
 from nacos_core.consensus.raft.configuration import Configuration, MemberChange
@@ -52,9 +53,6 @@ from nacos_core.consensus.raft.snapshot_keeper import SnapshotKeeper
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
 
-if TYPE_CHECKING:
-    from nacos_core._core import Log
-
 APPLY_ENTRIES_COUNT: Final = 2048
 """Entries applied before other tasks run."""
 DISK_FULL_PATIENCE_SECONDS: Final = 0.5
@@ -84,7 +82,7 @@ class Replica(SnapshotKeeper):
         *,
         node_id: str,
         incarnation: int,
-        log: "Log",
+        log: Log,
         state_machine: StateMachine,
         wall_clock: Callable[[], int],
         rng: RandomFloat,
@@ -130,7 +128,7 @@ class Replica(SnapshotKeeper):
     # --- state -----------------------------------------------------------------------------------------------------
 
     @property
-    def log(self) -> "Log":
+    def log(self) -> Log:
         """The log, to read from."""
         return self._log
 

@@ -23,7 +23,7 @@ NO_OP: Final = b""
 class RaftServer:
     """Shared state and basic operations of one server."""
 
-    def __init__(self, *, state: State, log: "Log", timing: Timing, rng: RandomFloat, policy: Policy) -> None:
+    def __init__(self, *, state: State, log: Log, timing: Timing, rng: RandomFloat, policy: Policy) -> None:
         self.policy = policy
         self.state = state
         self.log = log

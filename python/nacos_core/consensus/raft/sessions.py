@@ -121,7 +121,7 @@ class Sessions:
         }
 
     @staticmethod
-    def from_data(data: dict[str, tuple[int, int, dict[int, Outcome]]]) -> "Sessions":
+    def from_data(data: dict[str, tuple[int, int, dict[int, Outcome]]]) -> Sessions:
         """Restore the sessions from ``to_data``. The caller must then set the members with ``members_are``."""
         sessions = Sessions()
         for origin, (incarnation, oldest_open, results) in data.items():

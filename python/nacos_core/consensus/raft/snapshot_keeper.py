@@ -3,10 +3,10 @@
 from abc import abstractmethod
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core._core import Log
 from nacos_core.consensus.raft import eras, snapshots
 from nacos_core.consensus.raft.applied_log import AppliedLog
 from nacos_core.consensus.raft.configuration import Configuration
@@ -23,14 +23,11 @@ from nacos_core.consensus.raft.events import Event, SnapshotInstalled
 from nacos_core.consensus.raft.interfaces import StateMachine
 from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import Machine
+from nacos_core.consensus.raft.messages import ReplicaMessage
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.progress import ProgressState
 from nacos_core.errors import NotReady
 from nacos_core.replication.stream import Sliceable
-
-if TYPE_CHECKING:
-    from nacos_core._core import Log
-    from nacos_core.consensus.raft.messages import ReplicaMessage
 
 
 class SnapshotKeeper(AppliedLog):
@@ -43,7 +40,7 @@ class SnapshotKeeper(AppliedLog):
         *,
         node_id: str,
         incarnation: int,
-        log: "Log",
+        log: Log,
         state_machine: StateMachine,
         writes: PendingWrites,
         schedule: snapshots.Schedule,

@@ -1,11 +1,11 @@
 """Snapshots: their format, when they are taken, and their transfer in pieces."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 import msgspec
 
-from nacos_core._core import LogError
+from nacos_core._core import Log, LogError
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import SendSnapshot
@@ -22,9 +22,6 @@ TRAILING_ENTRIES_COUNT: Final = 10_000
 """Entries that stay in the log after a snapshot, for followers that are slightly behind."""
 SNAPSHOT_PIECE_BYTES: Final = 1024 * 1024
 
-
-if TYPE_CHECKING:
-    from nacos_core._core import Log
 
 SNAPSHOT_VERSION = 1
 
@@ -127,7 +124,7 @@ class Schedule:
         """Whether the log has grown enough for a new snapshot."""
         return self.log_bytes > max(self._log_bytes_min, 2 * self._snapshot_bytes)
 
-    def compact_index(self, log: "Log", index: int, dropped_index: int = 0) -> int:
+    def compact_index(self, log: Log, index: int, dropped_index: int = 0) -> int:
         """Return the last entry to remove after a snapshot that ends at ``index``: ``dropped_index`` or a later one."""
         by_size = log.index_leaving(index, self._log_bytes_min // 4)
         return max(index - self._trailing_entries_count, by_size, min(dropped_index, index))

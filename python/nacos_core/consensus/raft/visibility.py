@@ -11,7 +11,7 @@ Far members have their own visible index, so that no write waits for the slow li
 from collections import deque
 from collections.abc import Callable, Collection
 from math import inf
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -22,7 +22,7 @@ LATE_SECONDS: Final = 0.05
 FAR_ROUNDS_COUNT: Final = 10
 """A far member has caught up if it is this many heartbeat rounds behind. Its reports take longer."""
 
-IsConnected: TypeAlias = Callable[[str], bool]
+type IsConnected = Callable[[str], bool]
 
 
 class _Member(msgspec.Struct):

@@ -35,7 +35,7 @@ class EraGuard:
         clock: returns the time in seconds.
     """
 
-    def __init__(self, replica: "Replica", name_of: Callable[[str], str], clock: Callable[[], float]) -> None:
+    def __init__(self, replica: Replica, name_of: Callable[[str], str], clock: Callable[[], float]) -> None:
         self._state, self._log = replica.machine.state, replica.log
         self._name_of = name_of
         self._clock = clock

@@ -4,11 +4,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core._core import LogCorrupt
+from nacos_core._core import Log, LogCorrupt
 from nacos_core.consensus.raft.progress import Progress
 
 if TYPE_CHECKING:
-    from nacos_core._core import Log
     from nacos_core.consensus.raft.replica import Replica
 
 _SCANNED_COUNT: Final = 64
@@ -25,7 +24,7 @@ class Lag(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The age of the oldest write among them."""
 
 
-def measure_lags(replica: "Replica") -> dict[str, Lag]:
+def measure_lags(replica: Replica) -> dict[str, Lag]:
     """Return the lags of the members in the other site, by their ids; none unless this node leads."""
     leading, far = replica.machine.leading, sorted(replica.machine.far)
     if leading is None or not far:
@@ -34,7 +33,7 @@ def measure_lags(replica: "Replica") -> dict[str, Lag]:
     return {each: measure_lag(leading.progress[each], replica.log, replica.commit_index, now_ms) for each in far}
 
 
-def measure_lag(progress: Progress, log: "Log", commit_index: int, now_ms: int) -> Lag:
+def measure_lag(progress: Progress, log: Log, commit_index: int, now_ms: int) -> Lag:
     """Return the lag of a follower. ``now_ms`` is the stamp that a write would get now."""
     if not progress.match_index:
         return Lag()
@@ -48,7 +47,7 @@ def measure_lag(progress: Progress, log: "Log", commit_index: int, now_ms: int) 
     return Lag(commit_index - progress.match_index, max(0, age_ms) / 1000)
 
 
-def _find_stamp(log: "Log", first_index: int, last_index: int) -> int:
+def _find_stamp(log: Log, first_index: int, last_index: int) -> int:
     """Return the stamp of the first write in a range that the log still has; 0 if there is none."""
     index = max(first_index, log.first_index)
     last_index = min(last_index, index + _SCANNED_COUNT)

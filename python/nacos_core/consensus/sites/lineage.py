@@ -25,7 +25,7 @@ class Lineage(msgspec.Struct, frozen=True, array_like=True):
     """If its log is of an earlier era: the site that owns the era of its term, and the members that it knows there."""
 
     @staticmethod
-    def of(configuration: Configuration, term: int, log_end: tuple[int, int]) -> "Lineage":
+    def of(configuration: Configuration, term: int, log_end: tuple[int, int]) -> Lineage:
         """Return the lineage of a member of a cluster with sites."""
         electorate = None
         if era_of(term) > era_of(log_end[0]):

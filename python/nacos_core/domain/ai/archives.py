@@ -82,7 +82,7 @@ def unpack_with_modes(data: bytes) -> tuple[dict[str, bytes], dict[str, bool]]:
         raise InvalidParameter(f"the file is not a readable zip archive: {error}") from None
 
 
-def _path_of(entry: "zipfile.ZipInfo") -> str:
+def _path_of(entry: zipfile.ZipInfo) -> str:
     """Return the path of a wanted file; an empty text for folders and for files of operating systems."""
     name = entry.orig_filename
     if not entry.flag_bits & _UTF8_FLAG:  # macOS and Info-ZIP write UTF-8 without saying so
@@ -111,7 +111,7 @@ def is_system_file(path: str) -> bool:
     return parts[-1].startswith("._") or not _SYSTEM_NAMES.isdisjoint(parts)
 
 
-def _read(archive: "zipfile.ZipFile", entry: "zipfile.ZipInfo") -> bytes:
+def _read(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> bytes:
     with archive.open(entry) as file:
         return file.read(entry.file_size + 1)  # a false size stops the read early, and then the checksum is wrong
 

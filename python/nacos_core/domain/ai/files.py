@@ -2,7 +2,7 @@
 
 from typing import Final, TypeAlias
 
-Files: TypeAlias = dict[str, bytes]
+type Files = dict[str, bytes]
 """Contents by path."""
 Modes: TypeAlias = dict[str, bool]
 """Whether a file is executable, by path. Files that are not listed are executable if they begin with ``#!``."""

@@ -7,12 +7,12 @@ the path of that field. A stored document loses only that field.
 import re
 from collections.abc import Callable, Mapping
 from functools import cache
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from nacos_core.domain.ai.rules import Reason, Refused
 
-Object: TypeAlias = dict[str, Any]
-Shape: TypeAlias = "type | frozenset[str] | list[Shape] | Mapping[str, Shape] | Entries | Required | Default | Then"
+type Object = dict[str, Any]
+type Shape = type | frozenset[str] | list[Shape] | Mapping[str, Shape] | Entries | Required | Default | Then
 """``str``, ``bool`` or ``dict``; the allowed texts; a list with the shape of its items; the fields of an object."""
 
 _TYPE_NAMES: Final = {str: "a text", bool: "true or false", dict: "an object", list: "an array"}

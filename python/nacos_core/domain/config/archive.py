@@ -21,7 +21,7 @@ import zlib
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
-from typing import IO, TYPE_CHECKING, Final, NamedTuple, TypeAlias, cast
+from typing import IO, TYPE_CHECKING, Final, NamedTuple, cast
 from unicodedata import normalize
 
 import msgspec
@@ -49,7 +49,7 @@ ARCHIVE_ABSENT_COUNT_MAX: Final = 1000
 """Configurations that the metadata of an archive may list without a matching file."""
 
 
-Found: TypeAlias = "tuple[str, str, str, ConfigView]"
+type Found = tuple[str, str, str, ConfigView]
 """Namespace, group, data id and configuration."""
 
 METADATA_V1 = ".meta.yml"
@@ -139,7 +139,7 @@ def check_size(content_bytes: int) -> None:
         raise ArchiveRefused(f"the contents take {content_bytes} bytes, over {limit}: export them in parts")
 
 
-def pack(found: "Callable[[], Iterable[Found]]", *, with_v2: bool) -> Iterator[bytes]:
+def pack(found: Callable[[], Iterable[Found]], *, with_v2: bool) -> Iterator[bytes]:
     """Build an archive in parts, each after a bounded number of files. Parts may be empty.
 
     Args:
@@ -184,7 +184,7 @@ def _escaped(group: str, data_id: str) -> tuple[str, str]:
 _is_escaped = re.compile("(?:.*/)?(?:%2E|%2E%2E|[a-zA-Z]%3A)(?:/.*)?").fullmatch
 
 
-def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: "ConfigView") -> dict[str, str | None]:
+def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: ConfigView) -> dict[str, str | None]:
     group, data_id = _escaped(group, data_id)
     named = {
         "dataId": data_id,
@@ -195,7 +195,7 @@ def _metadata_v2_item(_namespace: str, group: str, data_id: str, config: "Config
     return dict(sorted((named | by_api_name(config.attributes())).items()))
 
 
-def _metadata_v1(found: "Iterable[Found]") -> Iterator[str]:
+def _metadata_v1(found: Iterable[Found]) -> Iterator[str]:
     for _, group, data_id, config in found:
         if config.application:
             yield f"{_name_v1(*_escaped(group, data_id))}={' '.join(config.application.split())}\r\n"
@@ -294,7 +294,7 @@ class _Texts(msgspec.Struct):
     """Why files cannot be imported, by group and data id. The group is empty if the name has none."""
     converted: dict[tuple[str, str], str] = msgspec.field(default_factory=dict)
     """See ``Archive.converted``."""
-    listing: "_Listing | None" = None
+    listing: _Listing | None = None
     """The parsed metadata, if the names have needed it."""
 
 
@@ -304,7 +304,7 @@ class _Budget(msgspec.Struct):
     bytes_max: int
     used_bytes: int = 0
 
-    def read(self, file: "IO[bytes]", count_max: int) -> bytes:
+    def read(self, file: IO[bytes], count_max: int) -> bytes:
         """Return up to ``count_max`` bytes of a file. Raise ``ArchiveRefused`` if the budget is used up."""
         content = bytearray()
         while piece := file.read(min(_PIECE_BYTES, count_max - len(content))):

@@ -5,14 +5,14 @@ The core parses the rules and decides which clients match (rust/core/src/configs
 
 import re
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.optional_core import check_gray_rule
 from nacos_core.errors import Coded, InvalidParameter
 
-Get: TypeAlias = Callable[[str], str | None]
+type Get = Callable[[str], str | None]
 """Returns a parameter of a request."""
 
 GRAY_NAME_CHARACTERS_MAX: Final = 128

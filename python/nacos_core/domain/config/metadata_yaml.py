@@ -95,7 +95,7 @@ class _Chunks:
         return self._text[self._at - count : self._at]
 
 
-def _read_items(events: "Iterator[yaml.Event]", count_max: int) -> list[dict[str, str]]:
+def _read_items(events: Iterator[yaml.Event], count_max: int) -> list[dict[str, str]]:
     import yaml
 
     scalar_in = _Scalars()
@@ -133,7 +133,7 @@ class _Scalars:
     def __init__(self) -> None:
         self._anchors: dict[str, str | None] = {}
 
-    def __call__(self, event: "yaml.Event") -> str | None:
+    def __call__(self, event: yaml.Event) -> str | None:
         """Return the value, or None for null. Raise ``MetadataIllegal`` for a list, a map or an unknown alias."""
         import yaml
 
@@ -156,6 +156,6 @@ class _Scalars:
         return value
 
 
-def _unexpected(event: "yaml.Event", expected: str) -> MetadataIllegal:
+def _unexpected(event: yaml.Event, expected: str) -> MetadataIllegal:
     line = event.start_mark.line + 1 if event.start_mark else 1
     return MetadataIllegal(f"line {line}: {expected} expected")

@@ -5,7 +5,8 @@ get them in different formats: ``ParameterRefused`` from the parameter filter, a
 """
 
 import re
-from typing import TYPE_CHECKING, Final
+from collections.abc import Mapping
+from typing import Final
 
 import msgspec
 
@@ -14,9 +15,6 @@ from nacos_core.common.optional_core import find_key_error, read_flag
 from nacos_core.domain.config.attributes import ATTRIBUTES, CONFIG_TAGS_COUNT_MAX, IS_TEMPLATE
 from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 ENCRYPTED_DATA_KEY_CHARACTERS_MAX: Final = 1024
 TYPE_CHARACTERS_MAX: Final = 32
@@ -111,7 +109,7 @@ _LENGTHS: Final = [(field, each.name, each.characters_max) for field, each in AT
 _LENGTHS.insert(2, ("encrypted_data_key", "encryptedDataKey", ENCRYPTED_DATA_KEY_CHARACTERS_MAX))
 
 
-def check_attributes(attributes: "Mapping[str, str | None]") -> None:
+def check_attributes(attributes: Mapping[str, str | None]) -> None:
     """Check the lengths of optional attributes and of the encrypted data key, given by their names in commands.
 
     Raises:

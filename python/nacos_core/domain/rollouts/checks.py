@@ -34,7 +34,7 @@ class Checks(msgspec.Struct, frozen=True, array_like=True):
         given: dict[Kind, str] = {"health": self.health_path, "prometheus": self.prometheus_url, "url": self.url}
         return [kind for kind, text in given.items() if text]
 
-    def without_secrets(self) -> "Checks":
+    def without_secrets(self) -> Checks:
         """Return the checks as people may see them. Credentials and tokens can be anywhere in a URL but its host."""
         prometheus_url, url = (each and show_url(each) for each in (self.prometheus_url, self.url))
         path, mark, _ = self.health_path.partition("?")

@@ -27,7 +27,7 @@ from nacos_core.features.accounts.login_report import (
     build_report,
 )
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.members.secret_status import collect_secrets, judge_overlap
+from nacos_core.features.cluster.members.secret_status import collect_secrets, judge_overlap
 from nacos_core.results.access import AccessReport, HardeningStep, LoginReport, ProposedRole
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context

@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.domain.releases import SUCCESSION_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.access.state import Enforcement
-from nacos_core.features.review.commands.shared import REQUESTS
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.changes.review.commands.shared import REQUESTS
+from nacos_core.features.changes.review.state import Reviews
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 class _OfNamespace(Command, frozen=True):
     namespace: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("enforcement", name=self.namespace),)
 
     def describe(self) -> tuple[str, str]:
@@ -28,7 +28,7 @@ class EnforceNamespace(_OfNamespace, frozen=True, tag="access.enforce"):
 
     need = "reserve"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Enforcement].replace(state[Enforcement].namespaces | {self.namespace})
         return None
 
@@ -38,7 +38,7 @@ class ReleaseNamespace(_OfNamespace, frozen=True, tag="access.release"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if self.namespace not in state[Enforcement].namespaces:
             raise CommandRefused(f"namespace {self.namespace} is not enforced")
         state[Enforcement].replace(state[Enforcement].namespaces - {self.namespace})
@@ -53,10 +53,10 @@ class DisownRequests(Command, frozen=True, tag="user.disown"):
 
     user: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (REQUESTS,)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Reviews].rename_user(self.user, f"{self.user} (removed)")
         return None
 

@@ -24,7 +24,7 @@ _OPTIONS: Final = {
 }
 
 
-def list_taken(settings: "Settings") -> list[str]:
+def list_taken(settings: Settings) -> list[str]:
     """Return the names of the steps that the options of one member fulfil."""
     steps = {
         "authentication": settings.auth is True,

@@ -13,7 +13,7 @@ from nacos_core.features.accounts.state import PERMISSIONS_PER_ROLE_MAX, Account
 from nacos_core.results.access import ProposedRole
 from nacos_core.results.accounts import Right
 
-Need: TypeAlias = tuple[str, str, Key]
+type Need = tuple[str, str, Key]
 """Action, kind and key."""
 Stage: TypeAlias = tuple[str, ...]
 """The namespaces of an application at one address. Each stage gets a user, so no laptop can write in production."""

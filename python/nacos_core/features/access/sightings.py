@@ -90,7 +90,7 @@ def name_resource(kind: str, key: Key) -> str:
 class Selection:
     """The sightings that a member sends: those of the latest clients, without the permissions granted since."""
 
-    def __init__(self, access: "Access", accounts: "Accounts") -> None:
+    def __init__(self, access: Access, accounts: Accounts) -> None:
         self._access, self._accounts = access, accounts
         self._by_client: defaultdict[tuple[str, str, str], list[Sighting]] = defaultdict(list)
         self._last_ms: defaultdict[tuple[str, str, str], int] = defaultdict(int)
@@ -126,7 +126,7 @@ def _identify(seen: Sighting) -> tuple[object, ...]:
 class Merge:
     """The rows of a report, without the applications that have got a login since."""
 
-    def __init__(self, access: "Access", parts: Iterable[MemberPart]) -> None:
+    def __init__(self, access: Access, parts: Iterable[MemberPart]) -> None:
         self._access = access
         self._rows: dict[tuple[str, str, str, str, bool], RefusedClient] = {}
         self.grantable: list[Sighting] = []

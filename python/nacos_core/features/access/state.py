@@ -20,7 +20,7 @@ class Enforcement:
 
     saved_type = SavedEnforcement
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.namespaces: frozenset[str] = frozenset()
         self.on_release: Callable[[], None] = lambda: None

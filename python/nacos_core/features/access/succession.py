@@ -8,19 +8,19 @@ from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import CasMismatch, NacosCoreError, Overloaded
 from nacos_core.features.access.commands import DisownRequests
 from nacos_core.features.ai import ownership
-from nacos_core.features.review.commands.protections import Permit
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.changes.review.commands.protections import Permit
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import MembersTooOld
 
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Proposer
     from nacos_core.replication.state_machine import StateMachine
 
 _TRIES_COUNT: Final = 10
 
 
-async def end_ownership(state: "StateMachine", proposer: "Proposer", user: str) -> None:
+async def end_ownership(state: StateMachine, proposer: Proposer, user: str) -> None:
     """Give the AI resources of a name to the administrator, and end its grants."""
     for _ in range(_TRIES_COUNT):
         with suppress(CasMismatch):
@@ -30,7 +30,7 @@ async def end_ownership(state: "StateMachine", proposer: "Proposer", user: str) 
     raise Overloaded(f"the AI resources of {user} are being changed by other requests, try again later")
 
 
-async def end_authorship(state: "StateMachine", proposer: "Proposer", user: str) -> None:
+async def end_authorship(state: StateMachine, proposer: Proposer, user: str) -> None:
     """Take the name of a removed user out of the requests for review."""
     requests = state[Reviews]
     if any(user in (each.author, each.reviewer) or any(it.resource_kind for it in each.edits) for each in requests):
@@ -38,7 +38,7 @@ async def end_authorship(state: "StateMachine", proposer: "Proposer", user: str)
             await proposer.apply(DisownRequests(user))
 
 
-async def adopt(state: "StateMachine", proposer: "Proposer", needs_login: Callable[[str], bool]) -> None:
+async def adopt(state: StateMachine, proposer: Proposer, needs_login: Callable[[str], bool]) -> None:
     """Give the administrator the private resources without an owner, in the namespaces that need a login."""
     for each in ownership.list_ownerless(state):
         with suppress(NacosCoreError):  # the next call tries again
@@ -46,6 +46,6 @@ async def adopt(state: "StateMachine", proposer: "Proposer", needs_login: Callab
                 await proposer.apply(_permit(state, each.namespace, command))
 
 
-def _permit(state: "StateMachine", namespace: str, command: "Command") -> "Command":
+def _permit(state: StateMachine, namespace: str, command: Command) -> Command:
     """Let the end of a right pass without a review."""
     return Permit(ADMINISTRATOR, command) if namespace in state[Reviews].protections else command

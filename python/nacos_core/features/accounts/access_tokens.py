@@ -69,7 +69,7 @@ def digest_of(secret: str) -> bytes:
 class AccessTokens:
     """The access tokens of the cluster. Each change is passed to the core and takes effect at once."""
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._by_name: dict[str, AccessToken] = {}
         self._by_digest: dict[bytes, AccessToken] = {}

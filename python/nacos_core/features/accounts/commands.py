@@ -21,13 +21,13 @@ class _OfUser(Command, frozen=True):
 
     user: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("user", name=self.user),)
 
     def describe(self) -> tuple[str, str] | None:
         return f"user {self.user}", ""
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         # The hash has a secret salt, so its digest does not help to guess the password.
         accounts = state[Accounts]
         return accounts.fingerprint(self.user) if accounts.password_hash(self.user) else None
@@ -45,13 +45,13 @@ class _OfBinding(Command, frozen=True):
     role: str
     user: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("role", name=self.role),)
 
     def describe(self) -> tuple[str, str]:
         return f"role {self.role}", f"user {self.user}" if self.user else "all users"
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return _digest_of_role(state[Accounts], self.role)
 
 
@@ -64,13 +64,13 @@ class _OfPermission(Command, frozen=True):
     action: str
     """r, w, rw, v, u or o."""
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("role", name=self.role),)
 
     def describe(self) -> tuple[str, str]:
         return f"role {self.role}", f"{self.action} {self.resource}"
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return _digest_of_role(state[Accounts], self.role)
 
 
@@ -86,7 +86,7 @@ class SetAdministrator(_OfPassword, frozen=True, tag="administrator.set"):
     only_if_none: bool = False
     """Refuse the command if there is an administrator."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         administrator = Administrator(self.user, self.password_hash, self.token_key)
         state[Accounts].set_administrator(administrator, only_if_none=self.only_if_none)
         return None
@@ -97,7 +97,7 @@ class CreateUser(_OfPassword, frozen=True, tag="user.create"):
 
     need = "reserve"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].create_user(self.user, self.password_hash)
         return None
 
@@ -113,7 +113,7 @@ class SetPassword(_OfPassword, frozen=True, tag="user.password"):
     old_password_hash: str = ""
     """Refuse the command if the user has another password by now; empty: do not check."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_password(self.user, self.password_hash, self.old_password_hash)
         return None
 
@@ -132,7 +132,7 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
     is_final: bool = False
     """A person has ordered the change, so no setting of a member may undo it."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         is_new = state[VersionState].used >= RETIRED_VERSION
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, is_final=self.is_final and is_new, keeps_all=is_new
@@ -150,7 +150,7 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     """Refuse the command unless the present password has this fingerprint."""
     until_ms: int
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         keeps_all = state[VersionState].used >= RETIRED_VERSION
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, self.until_ms, keeps_all=keeps_all
@@ -169,7 +169,7 @@ class RetirePassword(_OfUser, frozen=True, tag="user.retire"):
     due_ms: int = 0
     """The end of the overlap, if that is the reason."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Accounts].retire_password(self.user, self.due_ms)
 
 
@@ -178,13 +178,13 @@ class _OfKey(Command, frozen=True):
 
     need = "nothing"
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("user"),)
 
     def describe(self) -> tuple[str, str]:
         return "signing key", ""
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         administrator = state[Accounts].administrator
         return None if administrator is None else name_key(administrator.token_key)
 
@@ -196,7 +196,7 @@ class RotateSigningKey(_OfKey, frozen=True, tag="signing-key.rotate"):
     until_ms: int
     """The end of the old key. 0: it has leaked, so its connections lose their pushes too."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].rotate_key(self.token_key, self.until_ms)
         if 0 < self.until_ms <= now_ms:
             state[Accounts].retire_key(self.until_ms)
@@ -213,7 +213,7 @@ class RetireSigningKey(_OfKey, frozen=True, tag="signing-key.retire"):
     due_ms: int = 0
     """The end of the overlap, if that is the reason."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Accounts].retire_key(self.due_ms)
 
 
@@ -222,7 +222,7 @@ class RenewHash(_OfPassword, frozen=True, tag="user.rehash"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].renew_hash(self.user, self.password_hash)
         return None
 
@@ -235,10 +235,10 @@ class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
 
     need = "nothing"
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return ResourceKey("user", name=self.user), ResourceKey("role")
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].remove_user(self.user)
         return None
 
@@ -248,7 +248,7 @@ class DisableUser(_OfUser, frozen=True, tag="user.disable"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_disabled(self.user, True)
         return None
 
@@ -258,7 +258,7 @@ class EnableUser(_OfUser, frozen=True, tag="user.enable"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_disabled(self.user, False)
         return None
 
@@ -271,7 +271,7 @@ class EndSession(_OfUser, frozen=True, tag="session.end"):
     expires_ms: int
     token_digest: bytes
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[EndedSessions].add(self.user, self.expires_ms, self.token_digest, now_ms)
         return None
 
@@ -285,10 +285,10 @@ class LimitRole(Command, frozen=True, tag="role.limit"):
     networks: str
     """Separated by commas. Empty: everywhere."""
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("role", name=self.role),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].limit(self.role, self.networks)
         return None
 
@@ -304,7 +304,7 @@ class BindRole(_OfBinding, frozen=True, tag="role.bind"):
     is_built_in: bool = False
     """The role is the built-in ROLE_READ_ALL. In logs of the first release, that name belongs to an ordinary role."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].bind(self.role, self.user, is_built_in=self.is_built_in)
         return None
 
@@ -314,10 +314,10 @@ class UnbindRole(_OfBinding, frozen=True, tag="role.unbind"):
 
     need = "nothing"
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return ResourceKey("role", name=self.role), ResourceKey("token")
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].unbind(self.role, self.user)
         return None
 
@@ -329,7 +329,7 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
 
     creates_role: bool = False
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].permit(Permission(self.role, self.resource, self.action), creates_role=self.creates_role)
         return None
 
@@ -339,7 +339,7 @@ class ForbidRole(_OfPermission, frozen=True, tag="permission.remove"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].forbid(Permission(self.role, self.resource, self.action))
         return None
 
@@ -356,17 +356,17 @@ class AddToken(Command, frozen=True, tag="token.add"):
     """Digest of the secret, which only the creator knows."""
     expires_ms: int
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return ResourceKey("token", name=self.name), ResourceKey("role")
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Accounts].add_token(AccessToken(self.name, self.role, self.secret_digest, now_ms, self.expires_ms))
         return None
 
     def describe(self) -> tuple[str, str]:
         return f"token {self.name}", f"role {self.role}" if self.role else ""
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of([each for each in state[Accounts].tokens if each.name == self.name])
 
 
@@ -380,16 +380,16 @@ class RemoveToken(Command, frozen=True, tag="token.remove"):
 
     name: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return ResourceKey("token", name=self.name), ResourceKey("role")
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Accounts].remove_token(self.name)
 
     def describe(self) -> tuple[str, str]:
         return f"token {self.name}", ""
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of([each for each in state[Accounts].tokens if each.name == self.name])
 
 

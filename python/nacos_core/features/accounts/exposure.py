@@ -20,7 +20,7 @@ class PrepareAdministrator(SetAdministrator, frozen=True, tag="administrator.pre
     def for_older_members(self) -> SetAdministrator:
         return SetAdministrator(self.user, self.password_hash, self.token_key, self.only_if_none)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         super().apply(state, index, now_ms)
         state[Accounts].is_only_prepared = state[Accounts].is_key_exposed = True
         return None
@@ -34,10 +34,10 @@ class NoteRun(Command, frozen=True, tag="authentication.note"):
 
     has_authentication: bool
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("user"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if self.has_authentication:
             state[Accounts].is_only_prepared = False
         else:
@@ -51,7 +51,7 @@ class ReplaceExposedKey(RotateSigningKey, frozen=True, tag="signing-key.replace"
     min_version = EXPOSURE_VERSION
     shown_tag = "signing-key.rotate"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if not state[Accounts].is_key_exposed:
             return False
         super().apply(state, index, now_ms)

@@ -30,7 +30,7 @@ def roles_for(groups: Iterable[str], mapping: Mapping[str, str]) -> list[str]:
 class ExternalUsers:
     """The external users that have used this node, with the roles of their latest login."""
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._users: dict[str, tuple[int, frozenset[str]]] = {}
         """End of the login in milliseconds since 1970, and roles."""

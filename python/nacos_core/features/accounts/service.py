@@ -50,7 +50,7 @@ class AccountService:
         self,
         accounts: Accounts,
         random_bytes: Callable[[int], bytes],
-        run_in_thread: "ThreadRunner",
+        run_in_thread: ThreadRunner,
         password_characters_min: int = 1,
     ) -> None:
         self._password_characters_min = password_characters_min

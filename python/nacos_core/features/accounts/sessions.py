@@ -24,7 +24,7 @@ class EndedSessions:
 
     saved_type = SavedSessions
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._by_user: dict[str, list[tuple[int, bytes]]] = {}
 

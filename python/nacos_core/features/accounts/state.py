@@ -1,10 +1,11 @@
 """Users, roles and permissions, as the commands of the log define them."""
 
 from collections.abc import Callable, Iterable, Set
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
+from nacos_core._core import Hub
 from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
@@ -24,9 +25,6 @@ from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
 from nacos_core.results.access import Overlap
 from nacos_core.system.networks import parse_networks
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
 
 USERS_COUNT_MAX: Final = 10_000
 ROLES_COUNT_MAX: Final = 10_000
@@ -121,7 +119,7 @@ class Accounts:
 
     saved_type = SavedAccounts
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.administrator: Administrator | None = None
         self._users: dict[str, _User] = {}

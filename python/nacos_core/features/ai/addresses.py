@@ -46,7 +46,7 @@ class Addresses:
         hub: provides the current state.
     """
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
 
     def change(

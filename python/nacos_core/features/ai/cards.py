@@ -93,7 +93,7 @@ class AgentKind(Kind):
         card = a2a.unite(card)
         return Content({CARD: msgspec.json.encode(card)}, card["description"], _UNITED)
 
-    def list_capabilities(self, state: "StateMachine", resource: Resource) -> list[str]:
+    def list_capabilities(self, state: StateMachine, resource: Resource) -> list[str]:
         card = read_card(state, resource, resource.latest) if resource.latest else {}
         return [name for name, value in card.get("capabilities", {}).items() if value is True]
 
@@ -117,7 +117,7 @@ def parse_card(content: bytes) -> Card:
     return card
 
 
-def read_card(state: "StateMachine", agent: Resource, version: ResourceVersion) -> Card:
+def read_card(state: StateMachine, agent: Resource, version: ResourceVersion) -> Card:
     """Return a stored card in the form that all clients decode."""
     card = msgspec.json.decode(AGENT.read_files(state, agent, version)[CARD], type=Card)
     return a2a.for_clients(card if version.attributes.items() >= _UNITED.items() else a2a.repair(card))
@@ -138,7 +138,7 @@ def service_name(name: str, version: str) -> str:
 
 
 def show_card(
-    state: "StateMachine", agent: Resource, version: ResourceVersion, registration: str, *, is_for_calls: bool = False
+    state: StateMachine, agent: Resource, version: ResourceVersion, registration: str, *, is_for_calls: bool = False
 ) -> Card:
     """Return a card for clients. With the registration ``SERVICE``, registered endpoints replace its addresses.
 

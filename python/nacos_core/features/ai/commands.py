@@ -44,13 +44,13 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
         """Namespace, kind and name of the resource before the change."""
         return self.namespace, self.kind, self.name
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         parts: list[Command | ResourceKey] = [ResourceKey(AI_RESOURCE, *self.key)]
         if self.resource is not None and self.resource.key != self.key:  # a new name
             parts.append(ResourceKey(AI_RESOURCE, *self.resource.key))
         return parts if self.transaction is None else [*parts, self.transaction]
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         stored, resource = state[Resources].get(self.key), self.resource
         if resource is None:
             return Growth()
@@ -60,7 +60,7 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
             return Growth()
         return Growth(self.growth_by_size().bytes_count, may_use_reserve=True)  # it may withdraw a version or a grant
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         resources, key = state[Resources], self.key
         stored = resources.get(key)
         if (0 if stored is None else stored.revision) != self.revision:
@@ -76,7 +76,7 @@ class ChangeResource(Command, frozen=True, tag="ai.change"):
     def describe(self) -> tuple[str, str]:
         return f"{self.kind} {self.namespace}/{self.name}", self.action
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of(state[Resources].get(self.key))
 
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
 
 Fields: TypeAlias = dict[str, msgspec.Raw]
-Document: TypeAlias = Mapping[str, object]
+type Document = Mapping[str, object]
 
 to_json = msgspec.json.Encoder().encode
 read_fields = msgspec.json.Decoder(Fields).decode
@@ -112,7 +112,7 @@ class ServerRecord(msgspec.Struct, frozen=True):
         """Return a version, or None."""
         return next((each for each in self.versions if each.version == version), None)
 
-    def with_latest(self, version: str) -> "ServerRecord":
+    def with_latest(self, version: str) -> ServerRecord:
         """Return a copy with another latest version."""
         versions = tuple(msgspec.structs.replace(each, is_latest=each.version == version) for each in self.versions)
         return msgspec.structs.replace(self, latest=version, versions=versions)
@@ -149,7 +149,7 @@ def select_list_fields(specification: Document) -> Document:
     return {name: specification[name] for name in _LISTED if name in specification}
 
 
-def find_server(hub: "Hub", namespace: str, server_id: str) -> ServerRecord | None:
+def find_server(hub: Hub, namespace: str, server_id: str) -> ServerRecord | None:
     """Read the stored data of a server. Raise ``Unreadable`` if it is invalid."""
     config = hub.configs.get(namespace, VERSIONS_GROUP, versions_data_id(server_id))
     if config is None:
@@ -177,7 +177,7 @@ def read_specification(content: bytes) -> Specification:
     return Specification(without_nulls(read_fields(content)), stored.name, stored.protocol, remote)
 
 
-def find_files(hub: "Hub", namespace: str, server_id: str, version: str) -> dict[str, bytes]:
+def find_files(hub: Hub, namespace: str, server_id: str, version: str) -> dict[str, bytes]:
     """Return the configurations of a version as files; none if it is absent. Raise ``Unreadable`` if one is invalid."""
     group, data_id = SPECIFICATIONS_GROUP, specification_data_id(server_id, version)
     config = hub.configs.get(namespace, group, data_id)

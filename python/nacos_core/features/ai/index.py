@@ -37,7 +37,7 @@ class McpIndex:
     server with the first id.
     """
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._names: dict[tuple[str, str], str] = {}
         self._entries: dict[str, list[Entry]] = {}

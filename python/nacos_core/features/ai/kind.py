@@ -10,11 +10,11 @@ from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, ResourceVersion
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.results.ai import Scope
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.transactions import Transaction
     from nacos_core.replication.state_machine import StateMachine
 
 AI_NAME_CHARACTERS_MAX: Final = 128
@@ -100,30 +100,30 @@ class Kind:
         """Return the version that follows a latest one that went offline or was deleted."""
         return max(versions, key=lambda each: rank(each.name))
 
-    def new(self, state: "StateMachine", namespace: str, name: str, actor: Actor) -> Resource:
+    def new(self, state: StateMachine, namespace: str, name: str, actor: Actor) -> Resource:
         """Return a resource without versions."""
         self.check_name(name)
         return Resource(namespace, self.name, name, self.default_scope, actor.user, created_ms=actor.now_ms)
 
-    def find(self, state: "StateMachine", namespace: str, name: str) -> Resource | None:
+    def find(self, state: StateMachine, namespace: str, name: str) -> Resource | None:
         """Return a resource, or None."""
         return state[Resources].get((namespace, self.name, name))
 
-    def names(self, state: "StateMachine", namespace: str) -> Iterable[str]:
+    def names(self, state: StateMachine, namespace: str) -> Iterable[str]:
         """Return the names of all resources, in any order."""
         return state[Resources].names(namespace, self.name)
 
-    def read_files(self, state: "StateMachine", resource: Resource, version: ResourceVersion) -> Files:
+    def read_files(self, state: StateMachine, resource: Resource, version: ResourceVersion) -> Files:
         """Return the files of a version."""
         return state[Resources].files(resource.key, version.name) if version.files is None else version.files
 
-    def list_capabilities(self, state: "StateMachine", resource: Resource) -> list[str]:
+    def list_capabilities(self, state: StateMachine, resource: Resource) -> list[str]:
         """Return the capabilities of the latest version, for searches."""
         return []
 
     def build(
-        self, state: "StateMachine", before: Resource, after: Resource | None, action: str, actor: Actor
-    ) -> "ChangeResource | Transaction":
+        self, state: StateMachine, before: Resource, after: Resource | None, action: str, actor: Actor
+    ) -> ChangeResource | Transaction:
         """Build the command that replaces a resource, or removes it."""
         return ChangeResource(*before.key, revision=before.revision, resource=after, action=action)
 

@@ -15,9 +15,9 @@ from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.lifecycle import may_read
 from nacos_core.features.ai.state import Resource, Resources
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.state_machine import StateMachine
 
 COPY_GROUPS: Final = (
@@ -27,7 +27,7 @@ COPY_GROUPS: Final = (
 """The groups in which gateways read public resources."""
 
 
-def build_handovers(state: "StateMachine", user: str) -> Iterator[ChangeResource]:
+def build_handovers(state: StateMachine, user: str) -> Iterator[ChangeResource]:
     """Yield the commands that give the resources of a user to the administrator, and end its grants."""
     for each in [it for it in state[Resources] if it.owner == user or user in it.grants]:
         grants = {name: action for name, action in each.grants.items() if name != user}
@@ -35,12 +35,12 @@ def build_handovers(state: "StateMachine", user: str) -> Iterator[ChangeResource
         yield ChangeResource(*each.key, each.revision, after, f"{user} was removed")
 
 
-def list_ownerless(state: "StateMachine") -> list[Resource]:
+def list_ownerless(state: StateMachine) -> list[Resource]:
     """Return the private resources that were made without a login. Their configurations still show them."""
     return [each for each in state[Resources] if each.scope == "PRIVATE" and not each.owner]
 
 
-def build_adoption(state: "StateMachine", key: Key) -> "Command | None":
+def build_adoption(state: StateMachine, key: Key) -> Command | None:
     """Return the command that gives such a resource to the administrator; None if it needs none by now."""
     kind = KINDS[key[1]]
     with suppress(rules.Unreadable):  # it has no usable configurations
@@ -50,7 +50,7 @@ def build_adoption(state: "StateMachine", key: Key) -> "Command | None":
     return None
 
 
-def is_withheld(state: "StateMachine", key: Key, actor: Actor) -> bool:
+def is_withheld(state: StateMachine, key: Key, actor: Actor) -> bool:
     """Return whether the past of a configuration in ``COPY_GROUPS`` is hidden from a user with the permission.
 
     A deleted resource may have been private, so only those who read everything see its past.

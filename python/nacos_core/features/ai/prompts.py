@@ -57,7 +57,7 @@ class PromptKind(Kind):
         return Content(files if variables else {TEMPLATE: files[TEMPLATE]})
 
     def build(
-        self, state: "StateMachine", before: Resource, after: Resource | None, action: str, actor: Actor
+        self, state: StateMachine, before: Resource, after: Resource | None, action: str, actor: Actor
     ) -> ChangeResource:
         key, user = (before.namespace, LATEST_GROUP, f"{before.name}.json"), actor.user or None
         copy, transaction = self._copy(state, after), None
@@ -71,7 +71,7 @@ class PromptKind(Kind):
             *before.key, revision=before.revision, resource=after, action=action, transaction=transaction
         )
 
-    def _copy(self, state: "StateMachine", prompt: Resource | None) -> bytes:
+    def _copy(self, state: StateMachine, prompt: Resource | None) -> bytes:
         """Return the content for ``LATEST_GROUP``; empty if the prompt has none."""
         if prompt is None or prompt.latest is None or prompt.is_private or not prompt.is_enabled:
             return b""

@@ -116,41 +116,41 @@ class McpKind(Kind):
     def list_warnings(self, files: Files) -> list[str]:
         return server_json.list_warnings(files.get(SERVER, b""), has_endpoint=ENDPOINT in files)
 
-    def new(self, state: "StateMachine", namespace: str, name: str, actor: Actor) -> Resource:
+    def new(self, state: StateMachine, namespace: str, name: str, actor: Actor) -> Resource:
         ids = (rules.derive_id(namespace, name, attempt) for attempt in count())
         server_id = next(each for each in ids if not self.is_taken(state, namespace, each))
         return replace(super().new(state, namespace, name, actor), attributes={"id": server_id})
 
-    def find(self, state: "StateMachine", namespace: str, name: str) -> Resource | None:
+    def find(self, state: StateMachine, namespace: str, name: str) -> Resource | None:
         row = super().find(state, namespace, name)
         ids = (row and id_of(row), state[McpIndex].find(namespace, name))
         found = (self.find_id(state, namespace, each) for each in ids if each)
         return next((each for each in found if each is not None and each.name == name), None)
 
-    def find_id(self, state: "StateMachine", namespace: str, server_id: str) -> Resource | None:
+    def find_id(self, state: StateMachine, namespace: str, server_id: str) -> Resource | None:
         """Return the server with this id, or None."""
         return _merge(state, namespace, server_id, state[Resources].get_by_id(namespace, server_id))
 
-    def is_taken(self, state: "StateMachine", namespace: str, server_id: str) -> bool:
+    def is_taken(self, state: StateMachine, namespace: str, server_id: str) -> bool:
         """Return whether a server has this id."""
         is_published = bool(state.hub.configs.md5(namespace, VERSIONS_GROUP, versions_data_id(server_id)))
         return is_published or state[Resources].get_by_id(namespace, server_id) is not None
 
-    def names(self, state: "StateMachine", namespace: str) -> Iterable[str]:
+    def names(self, state: StateMachine, namespace: str) -> Iterable[str]:
         return {*super().names(state, namespace), *(name for name, _ in state[McpIndex].entries(namespace))}
 
-    def read_files(self, state: "StateMachine", resource: Resource, version: ResourceVersion) -> Files:
+    def read_files(self, state: StateMachine, resource: Resource, version: ResourceVersion) -> Files:
         row = state[Resources].get_by_id(resource.namespace, id_of(resource)) if resource.revision else None
         own = version.files if row is None else super().read_files(state, row, version)
         return own or documents.find_files(state.hub, resource.namespace, id_of(resource), version.name)
 
-    def list_capabilities(self, state: "StateMachine", resource: Resource) -> list[str]:
+    def list_capabilities(self, state: StateMachine, resource: Resource) -> list[str]:
         with suppress(*DECODING_ERRORS):
             return msgspec.json.decode(to_json(read_entry(state, resource).get("capabilities")), type=list[str])
         return []
 
     def build(
-        self, state: "StateMachine", before: Resource, after: Resource | None, action: str, actor: Actor
+        self, state: StateMachine, before: Resource, after: Resource | None, action: str, actor: Actor
     ) -> ChangeResource | Transaction:
         if after is not None and after.name != before.name and self.find(state, after.namespace, after.name):
             text = f"mcp server `{id_of(after)}` cannot be renamed to `{after.name}`: another server has this name"
@@ -181,13 +181,13 @@ def id_of(server: Resource) -> str:
     return server.attributes["id"]
 
 
-def read_detail(state: "StateMachine", server: Resource, version: ResourceVersion, now_ms: int) -> Document:
+def read_detail(state: StateMachine, server: Resource, version: ResourceVersion, now_ms: int) -> Document:
     """Return a version with its tools, resources and endpoints."""
     detail = view.build_detail(state.hub, _record(server, {}), version.name, _get_files(state, server, version), now_ms)
     return detail if server.is_enabled else {**detail, "enabled": False}
 
 
-def read_entry(state: "StateMachine", server: Resource) -> Document:
+def read_entry(state: StateMachine, server: Resource) -> Document:
     """Return the entry of a server for lists."""
     record = documents.find_server(state.hub, server.namespace, id_of(server)) if _published(server) else None
     if record is None:
@@ -197,7 +197,7 @@ def read_entry(state: "StateMachine", server: Resource) -> Document:
     return view.build_list_entry(record)
 
 
-def find_service(state: "StateMachine", server: Resource, version: str) -> tuple[str, str]:
+def find_service(state: StateMachine, server: Resource, version: str) -> tuple[str, str]:
     """Return group and name of the service at which the endpoints of a version register, by default of the latest."""
     specification = read_specification(_get_files(state, server, lifecycle.select(MCP, server, version))[SERVER])
     ref = specification.remote.service_ref
@@ -211,7 +211,7 @@ def find_service(state: "StateMachine", server: Resource, version: str) -> tuple
 
 
 def create(
-    state: "StateMachine", server: Resource, actor: Actor, release: Release, status: Status = "online"
+    state: StateMachine, server: Resource, actor: Actor, release: Release, status: Status = "online"
 ) -> Resource:
     """Give a new server its first version, and the id that the release asks for."""
     if server.versions:
@@ -226,7 +226,7 @@ def create(
     )
 
 
-def add(state: "StateMachine", server: Resource, actor: Actor, release: Release, status: Status = "online") -> Resource:
+def add(state: StateMachine, server: Resource, actor: Actor, release: Release, status: Status = "online") -> Resource:
     """Add a version to a new or an existing server. Existing versions cannot be changed."""
     if not server.versions:
         return create(state, server, actor, release, status)
@@ -239,7 +239,7 @@ def add(state: "StateMachine", server: Resource, actor: Actor, release: Release,
     return lifecycle.add_version(MCP, server, actor, files, release.version, status=status, is_latest=release.is_latest)
 
 
-def update(state: "StateMachine", server: Resource, actor: Actor, release: Release, *, is_latest: bool) -> Resource:
+def update(state: StateMachine, server: Resource, actor: Actor, release: Release, *, is_latest: bool) -> Resource:
     """Add or change a version, and put it online. Omitted fields stay. The latest version may rename the server."""
     version = server.find(release.version)
     stored = {} if version is None else MCP.read_files(state, server, version)
@@ -255,7 +255,7 @@ def update(state: "StateMachine", server: Resource, actor: Actor, release: Relea
 class _Change:
     """Moves the versions of a server into and out of the configurations."""
 
-    def __init__(self, state: "StateMachine", before: Resource, after: Resource, actor: Actor) -> None:
+    def __init__(self, state: StateMachine, before: Resource, after: Resource, actor: Actor) -> None:
         self._state, self._before, self._after, self._actor = state, before, after, actor
         self._namespace, self._id = before.namespace, id_of(after)
         self._old, self._new = _published(before), _published(after)
@@ -354,7 +354,7 @@ def _needs_row(before: Resource, after: Resource) -> bool:
     return not is_plain or has_more or any(each.status != "online" or each.message for each in after.versions)
 
 
-def _merge(state: "StateMachine", namespace: str, server_id: str, row: Resource | None) -> Resource | None:
+def _merge(state: StateMachine, namespace: str, server_id: str, row: Resource | None) -> Resource | None:
     """Return a server from both of its places. The configurations decide which versions are online, if it is open."""
     if row is not None and not _is_open(row):
         return row
@@ -391,7 +391,7 @@ def _record(server: Resource, fields: Document) -> ServerRecord:
     return record.with_latest(server.labels.get(lifecycle.LATEST, ""))
 
 
-def _get_files(state: "StateMachine", server: Resource, version: ResourceVersion) -> Files:
+def _get_files(state: StateMachine, server: Resource, version: ResourceVersion) -> Files:
     files = MCP.read_files(state, server, version)
     if not files:
         raise MCP.refuse_version(server, version.name)

@@ -9,21 +9,20 @@ from contextlib import aclosing, asynccontextmanager, suppress
 from dataclasses import dataclass
 from importlib import import_module
 from itertools import count
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
+import msgspec
 import trio
 
 from nacos_core.features.ai import conversation
 from nacos_core.features.ai.conversation import ConversationFailed, RequestRefused
+from nacos_core.server.background import Background
 from nacos_core.system.authorities import trusting
-from nacos_core.system.networks import Networks, NotAllowed
+from nacos_core.system.networks import Address, Networks, NotAllowed
 
 if TYPE_CHECKING:
     import httpx2
-    import msgspec
 
-    from nacos_core.server.background import Background
-    from nacos_core.system.networks import Address
 
 MCP_IMPORT_SECONDS: Final = 10.0
 """Timeout for listing the tools of an MCP server, including name resolution and connections."""
@@ -46,7 +45,7 @@ _REFUSALS: Final = frozenset({400, 404})
 """Status codes with which a server of the stateless version refuses ``initialize``."""
 _PORTS: Final = {"http": 80, "https": 443}
 
-_Send: TypeAlias = "Callable[[bytes, int], Awaitable[msgspec.Raw | None]]"
+type _Send = Callable[[bytes, int], Awaitable[msgspec.Raw | None]]
 """Sends a message and returns the result of the request with this number, or None if there is no response."""
 
 
@@ -65,9 +64,7 @@ class ToolServer:
     """Bearer token for the server. May be empty."""
 
 
-async def list_tools(
-    server: ToolServer, networks: Networks, version: str, background: "Background"
-) -> "list[msgspec.Raw]":
+async def list_tools(server: ToolServer, networks: Networks, version: str, background: Background) -> list[msgspec.Raw]:
     """Return all tools of a server, as it describes them.
 
     Args:
@@ -110,7 +107,7 @@ async def list_tools(
     raise ConversationFailed(f"it did not list all tools within {MCP_IMPORT_SECONDS:g} s")
 
 
-async def _resolve(networks: Networks, host: str, port: int) -> "Address":
+async def _resolve(networks: Networks, host: str, port: int) -> Address:
     """Resolve a host name and return the first address that is allowed."""
     try:
         found = await trio.socket.getaddrinfo(host, port, type=trio.socket.SOCK_STREAM)
@@ -127,12 +124,12 @@ async def _resolve(networks: Networks, host: str, port: int) -> "Address":
 
 
 async def _list_tools(
-    send_message: _Send, connection: "_Connection", version: str, *, allow_stateless: bool
-) -> "list[msgspec.Raw]":
+    send_message: _Send, connection: _Connection, version: str, *, allow_stateless: bool
+) -> list[msgspec.Raw]:
     numbers = count(1)
     common_parameters: dict[str, object] = {}
 
-    async def ask(method: str, parameters: dict[str, object]) -> "msgspec.Raw":
+    async def ask(method: str, parameters: dict[str, object]) -> msgspec.Raw:
         number = next(numbers)
         parameters |= common_parameters
         result = await send_message(conversation.request(number, method, parameters), number)
@@ -162,7 +159,7 @@ async def _list_tools(
 class _Connection:
     """HTTP requests to the checked address, with a limit for the total size of all responses."""
 
-    def __init__(self, client: "httpx2.AsyncClient", address: str, token: str) -> None:
+    def __init__(self, client: httpx2.AsyncClient, address: str, token: str) -> None:
         self._client = client
         self._address = address
         self._headers = {"Accept-Encoding": "identity"} | ({"Authorization": f"Bearer {token}"} if token else {})
@@ -171,8 +168,8 @@ class _Connection:
 
     @asynccontextmanager
     async def send(
-        self, method: str, url: "httpx2.URL", accept: str, body: bytes | None = None
-    ) -> "AsyncIterator[httpx2.Response]":
+        self, method: str, url: httpx2.URL, accept: str, body: bytes | None = None
+    ) -> AsyncIterator[httpx2.Response]:
         """Send a request and yield its response, whose body is not read yet."""
         headers = self._headers | self.more_headers | {"Accept": accept, "Host": url.netloc.decode()}
         if body is not None:
@@ -184,7 +181,7 @@ class _Connection:
                 raise kind(f"it answers {method} {url.path} with status {answer.status_code}")
             yield answer
 
-    async def read(self, answer: "httpx2.Response") -> AsyncGenerator[bytes]:
+    async def read(self, answer: httpx2.Response) -> AsyncGenerator[bytes]:
         """Yield the body of a response in chunks."""
         async with aclosing(answer.aiter_raw()) as chunks:
             async for chunk in chunks:
@@ -193,7 +190,7 @@ class _Connection:
                     raise ConversationFailed(f"it answers with more than {MCP_IMPORT_BYTES_MAX} bytes")
                 yield chunk
 
-    async def events(self, answer: "httpx2.Response") -> AsyncGenerator[httpx2.ServerSentEvent]:
+    async def events(self, answer: httpx2.Response) -> AsyncGenerator[httpx2.ServerSentEvent]:
         """Yield the events of a response.
 
         Events without data are omitted: they only tell clients where to resume after an interruption.
@@ -214,11 +211,11 @@ class _Connection:
 
 
 @asynccontextmanager
-async def _open_streamable(connection: _Connection, url: "httpx2.URL") -> AsyncIterator[_Send]:
+async def _open_streamable(connection: _Connection, url: httpx2.URL) -> AsyncIterator[_Send]:
     """Open a session over streamable HTTP: each message is a POST, and its response is JSON or an event stream."""
     import httpx2
 
-    async def send_message(message: bytes, number: int) -> "msgspec.Raw | None":
+    async def send_message(message: bytes, number: int) -> msgspec.Raw | None:
         async with connection.send("POST", url, f"{_JSON}, {_EVENTS}", message) as answer:
             if session := answer.headers.get(_SESSION):
                 connection.more_headers[_SESSION] = session
@@ -240,7 +237,7 @@ async def _open_streamable(connection: _Connection, url: "httpx2.URL") -> AsyncI
 
 
 @asynccontextmanager
-async def _open_sse(connection: _Connection, url: "httpx2.URL") -> AsyncIterator[_Send]:
+async def _open_sse(connection: _Connection, url: httpx2.URL) -> AsyncIterator[_Send]:
     """Open a session over the older transport.
 
     One event stream has all responses. Its first event is the URL for messages.
@@ -253,7 +250,7 @@ async def _open_sse(connection: _Connection, url: "httpx2.URL") -> AsyncIterator
         if (target.scheme, target.netloc) != (url.scheme, url.netloc):
             raise ConversationFailed(f"its URL for messages leads to {target.netloc.decode()}, which is elsewhere")
 
-        async def send_message(message: bytes, number: int) -> "msgspec.Raw | None":
+        async def send_message(message: bytes, number: int) -> msgspec.Raw | None:
             async with connection.send("POST", target, _JSON, message):
                 pass
             if not number:

@@ -48,7 +48,7 @@ def build_list_entry(server: ServerRecord) -> Document:
     return {**_NULLS_OF_ENTRY, **server.document(), **own}
 
 
-def build_detail(hub: "Hub", server: ServerRecord, version: str, files: Files, now_ms: int) -> Document:
+def build_detail(hub: Hub, server: ServerRecord, version: str, files: Files, now_ms: int) -> Document:
     """Return a version with its tools, resources and endpoints."""
     stored = read_specification(files[SERVER])
     specification = stored if stored.protocol else _convert_stored(files[SERVER]) or stored
@@ -99,7 +99,7 @@ def add_nulls(detail: Document) -> dict[str, object]:
 class _Endpoints:
     """Finds endpoints in the server's namespace only. Clients of a server may lack permission for other namespaces."""
 
-    def __init__(self, hub: "Hub", namespace: str, now_ms: int) -> None:
+    def __init__(self, hub: Hub, namespace: str, now_ms: int) -> None:
         self._hub = hub
         self._namespace = namespace
         self._now_ms = now_ms

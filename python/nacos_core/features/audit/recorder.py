@@ -1,20 +1,19 @@
 """Makes entries of the audit log from requests and their commands."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.audit.attempts import TEXT_CHARACTERS_MAX, AttemptLimits
 from nacos_core.features.audit.entries import AuditEntry
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.replication.commands import Command
+from nacos_core.system.clock import WallClock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from nacos_core._core import ConfigView, GrpcRequest, HttpRequest
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
     from nacos_core.replication.state_machine import StateMachine
-    from nacos_core.system.clock import WallClock
 
 
 class Entries(Protocol):
@@ -38,8 +37,8 @@ class Recorder:
     def __init__(
         self,
         entries: Entries,
-        state: "StateMachine",
-        wall_clock: "WallClock",
+        state: StateMachine,
+        wall_clock: WallClock,
         *,
         has_digests: bool = True,
         attempts: Entries | None = None,
@@ -52,7 +51,7 @@ class Recorder:
         self.unchanged_count = 0
         """Publications that were not recorded, because they changed nothing."""
 
-    def watch(self, request: "HttpRequest | GrpcRequest", command: "Command") -> "Callable[[Result], None] | None":
+    def watch(self, request: HttpRequest | GrpcRequest, command: Command) -> Callable[[Result], None] | None:
         """Return a function that records the command, to be called with its result. None: it is not recorded."""
         outer, command = command, command.unwrap()
         described = command.describe()
@@ -64,7 +63,7 @@ class Recorder:
         old = configs.get(*command.key) if isinstance(command, PublishConfig) and also is None else None
         last_id = configs.last_event_id
 
-        def record(result: "Result") -> None:
+        def record(result: Result) -> None:
             if old is not None and result == old.md5 and not self._has_event_after(old, last_id):
                 self.unchanged_count += 1
                 return
@@ -84,13 +83,13 @@ class Recorder:
 
         return record
 
-    def _has_event_after(self, config: "ConfigView", id: int) -> bool:
+    def _has_event_after(self, config: ConfigView, id: int) -> bool:
         latest = self._state.hub.configs.history(config.namespace, config.group, config.data_id, 0, 1)[1]
         return any(each.id > id for each in latest)
 
     def note(
         self,
-        request: "HttpRequest | GrpcRequest | None",
+        request: HttpRequest | GrpcRequest | None,
         action: str,
         object: str,
         detail: str = "",
@@ -120,7 +119,7 @@ class Recorder:
         )
 
     def note_attempt(
-        self, request: "HttpRequest | GrpcRequest", action: str, user: str, object: str, detail: str = ""
+        self, request: HttpRequest | GrpcRequest, action: str, user: str, object: str, detail: str = ""
     ) -> None:
         """Record a login or a refusal, unless there are too many."""
         reported = "" if request.client_ip == request.remote_ip else request.client_ip

@@ -9,7 +9,7 @@ import threading
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -20,12 +20,10 @@ from nacos_core.common.printable import escape_json
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, time_of
 from nacos_core.features.audit.thinning import AuditReach, thin
 from nacos_core.replication.retention import find_start
+from nacos_core.system.clock import WallClock
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.storage import Storage
 from nacos_core.system.troubles import Trouble
-
-if TYPE_CHECKING:
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.storage import Storage
 
 AUDIT_FILE_BYTES: Final = 8 * 1024 * 1024
 """Maximum size of one file of the audit log, except for the lines of one batch."""
@@ -50,9 +48,9 @@ class AuditLog:
     def __init__(
         self,
         *,
-        storage: "Storage",
-        wall_clock: "WallClock",
-        run_in_thread: "ThreadRunner",
+        storage: Storage,
+        wall_clock: WallClock,
+        run_in_thread: ThreadRunner,
         days: int = limits.HISTORY_DAYS,
         name: str = "audit",
     ) -> None:

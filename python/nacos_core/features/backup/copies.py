@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.webhooks.state import Webhooks
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 RESUME_COMMAND: Final = "nacos-core cluster resume"
 
 
-def find_paused(state: "StateMachine") -> list[str]:
+def find_paused(state: StateMachine) -> list[str]:
     """Return the names of the webhooks, scheduled changes and rollouts that a copy of this state pauses."""
     return [
         *(f"webhook {name}" for name in state[Webhooks].targets),

@@ -8,11 +8,10 @@ from typing import Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.backup import api, unmerged_api
+from nacos_core.features.backup import api
 from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
 from nacos_core.features.backup.tasks import Backups, make_backups
-from nacos_core.features.backup.unmerged import Unmerged
-from nacos_core.features.sites.held_work import report_held
+from nacos_core.features.cluster.sites.held_work import report_held
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single
@@ -30,8 +29,6 @@ _PAUSED: Final = Trouble(
 def _open(host: Host) -> None:
     clock, keyring = host.context.wall_clock, host.storage.keyring
     host.keep(make_backups(host.settings, host.raft.replica, host.proposer, clock, host.run_in_thread, keyring))
-    if host.cluster is not None:
-        host.keep(Unmerged(host))
 
 
 async def _start(host: Host) -> None:
@@ -72,4 +69,4 @@ def _measure(context: Context) -> Iterator[Family]:
         yield single("backup_age_seconds", "gauge", text, age_seconds)
 
 
-FEATURE: Final = Feature(endpoints=[api, unmerged_api], open=_open, start=_start, metrics=_measure)
+FEATURE: Final = Feature(endpoints=[api], open=_open, start=_start, metrics=_measure)

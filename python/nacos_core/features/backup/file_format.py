@@ -32,7 +32,7 @@ _COMPRESSION_LEVEL: Final = 1
 """The fastest level: the processor also serves clients."""
 
 
-def pack(description: Description, state: bytes | Stream, keys: "DataKeys | None" = None) -> Iterator[bytes]:
+def pack(description: Description, state: bytes | Stream, keys: DataKeys | None = None) -> Iterator[bytes]:
     """Yield the parts of a backup. Each takes a few milliseconds and runs mostly without the GIL."""
     compressor = zlib.compressobj(_COMPRESSION_LEVEL)
     data = state if isinstance(state, Stream) else Stream.of(state)
@@ -45,7 +45,7 @@ def pack(description: Description, state: bytes | Stream, keys: "DataKeys | None
     return _frame(description, filter(None, pieces()), keys)
 
 
-def encrypt(file: IO[bytes], keys: "DataKeys") -> Iterator[bytes]:
+def encrypt(file: IO[bytes], keys: DataKeys) -> Iterator[bytes]:
     """Yield the parts of the same backup, encrypted with the first key.
 
     Raises:
@@ -55,7 +55,7 @@ def encrypt(file: IO[bytes], keys: "DataKeys") -> Iterator[bytes]:
     return _frame(description, _read_pieces(file, description, keys), keys)
 
 
-def _frame(description: Description, pieces: Iterable[bytes], keys: "DataKeys | None") -> Iterator[bytes]:
+def _frame(description: Description, pieces: Iterable[bytes], keys: DataKeys | None) -> Iterator[bytes]:
     if keys is not None:
         description = msgspec.structs.replace(description, format=ENCRYPTED_FORMAT, key_id=keys.ids[0])
     head = MAGIC + msgspec.json.encode(description) + b"\n"
@@ -71,7 +71,7 @@ def _frame(description: Description, pieces: Iterable[bytes], keys: "DataKeys | 
     yield checksum.digest()
 
 
-def _read_pieces(file: IO[bytes], description: Description, keys: "DataKeys | None") -> Iterator[bytes]:
+def _read_pieces(file: IO[bytes], description: Description, keys: DataKeys | None) -> Iterator[bytes]:
     """Yield the compressed state of a file that ``verify`` has checked."""
     start, end = file.tell(), find_end_of_state(file)
     if description.key_id is msgspec.UNSET:
@@ -91,13 +91,13 @@ def _read_pieces(file: IO[bytes], description: Description, keys: "DataKeys | No
         number += 1
 
 
-def check_key(description: Description, keys: "DataKeys | None") -> None:
+def check_key(description: Description, keys: DataKeys | None) -> None:
     """Raise BackupRefused if the backup needs a key that is not one of ``keys``."""
     if description.key_id is not msgspec.UNSET and (keys is None or description.key_id not in keys.ids):
         raise BackupRefused(f"it is encrypted with the key {description.key_id}: give --data-key-file with this key")
 
 
-def read(file: IO[bytes], keys: "DataKeys | None" = None) -> tuple[Description, bytes]:
+def read(file: IO[bytes], keys: DataKeys | None = None) -> tuple[Description, bytes]:
     """Check a backup, and return its description and its state.
 
     Raises:

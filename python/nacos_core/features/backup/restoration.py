@@ -10,14 +10,14 @@ from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM
+from nacos_core.consensus.raft.snapshots import Snapshot
 from nacos_core.errors import NacosCoreError
 from nacos_core.system.clock import WallClock, system_wall_clock
+from nacos_core.system.data_keys import Keyring
 from nacos_core.system.identity import IDENTITY_FILE, NODE_ID_BYTES, Identity
 from nacos_core.system.storage import Folder
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.raft.snapshots import Snapshot
-    from nacos_core.system.data_keys import Keyring
     from nacos_core.system.services import RandomBytes
 
 ENTRIES_PER_MS_MAX: Final = 1000
@@ -54,11 +54,11 @@ def check_folder(folder: Path) -> None:
 
 
 def restore(
-    snapshot: "Snapshot",
+    snapshot: Snapshot,
     folder: Path,
-    random_bytes: "RandomBytes",
+    random_bytes: RandomBytes,
     wall_clock: WallClock = system_wall_clock,
-    keyring: "Keyring | None" = None,
+    keyring: Keyring | None = None,
     *,
     is_copy: bool = False,
     shift_ms: int = 0,
@@ -98,7 +98,7 @@ def restore(
     return cluster_id
 
 
-def _first_index(snapshot: "Snapshot", now_ms: int, shift_ms: int) -> int:
+def _first_index(snapshot: Snapshot, now_ms: int, shift_ms: int) -> int:
     """Return the log index at which the new cluster starts.
 
     Fencing tokens are log indexes. They must exceed those of the old cluster, and those of every cluster that was
@@ -112,9 +112,7 @@ def _first_index(snapshot: "Snapshot", now_ms: int, shift_ms: int) -> int:
     return max(by_clock, snapshot.index + SKIPPED_ENTRIES_COUNT + elapsed)
 
 
-def _write(
-    snapshot: "Snapshot", index: int, folder: Path, configuration: Configuration, keyring: "Keyring | None"
-) -> None:
+def _write(snapshot: Snapshot, index: int, folder: Path, configuration: Configuration, keyring: Keyring | None) -> None:
     restored = msgspec.structs.replace(
         snapshot,
         index=index,

@@ -5,25 +5,23 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
 
 from nacos_core._core import __version__
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.domain.backups import Description
 from nacos_core.errors import NacosCoreError, NotReady, SettingsError
 from nacos_core.features.backup import folder
 from nacos_core.features.backup.file_format import pack
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.replication.proposals import Proposer
-    from nacos_core.server.streaming import Parts
-    from nacos_core.settings import Settings
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.data_keys import Keyring, StoredKeys
-    from nacos_core.system.services import ThreadRunner
+from nacos_core.replication.proposals import Proposer
+from nacos_core.server.streaming import Parts
+from nacos_core.settings import Settings
+from nacos_core.system.clock import WallClock
+from nacos_core.system.data_keys import Keyring, StoredKeys
+from nacos_core.system.services import ThreadRunner
 
 BACKUPS_OPEN_COUNT_MAX: Final = 2
 """Backups that are sent to clients at the same time. Each is in memory, compressed."""
@@ -51,11 +49,11 @@ class Backups:
         self,
         schedule: Schedule | None,
         *,
-        replica: "Replica",
+        replica: Replica,
         confirm: Callable[[], Awaitable[None]],
-        wall_clock: "WallClock",
-        run_in_thread: "ThreadRunner",
-        keyring: "Keyring | None" = None,
+        wall_clock: WallClock,
+        run_in_thread: ThreadRunner,
+        keyring: Keyring | None = None,
     ) -> None:
         self.schedule = schedule
         """None: there are only backups on request."""
@@ -76,7 +74,7 @@ class Backups:
         if keyring is not None and schedule is not None:
             keyring.holders.append(self)
 
-    async def stored_keys(self) -> "StoredKeys":
+    async def stored_keys(self) -> StoredKeys:
         """See ``Holder.stored_keys``."""
         assert self.schedule is not None, "only then this is a holder"
         async with self._folder_turn:
@@ -92,7 +90,7 @@ class Backups:
             )
 
     @asynccontextmanager
-    async def open(self) -> AsyncIterator["Parts"]:
+    async def open(self) -> AsyncIterator[Parts]:
         """Begin a backup of the present state. Its parts are made when they are read.
 
         Raises:
@@ -180,7 +178,7 @@ class Backups:
         """Run a slow function in a thread. A stopping node does not wait for it, even if a network folder hangs."""
         return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
 
-    async def _make_in_thread(self, parts: Iterator[bytes]) -> "Parts":
+    async def _make_in_thread(self, parts: Iterator[bytes]) -> Parts:
         while (part := await self._run_abandonable(next, parts, None)) is not None:
             yield part
 
@@ -216,12 +214,12 @@ class Backups:
 
 
 def make_backups(
-    settings: "Settings",
-    replica: "Replica",
-    proposer: "Proposer",
-    wall_clock: "WallClock",
-    run_in_thread: "ThreadRunner",
-    keyring: "Keyring | None" = None,
+    settings: Settings,
+    replica: Replica,
+    proposer: Proposer,
+    wall_clock: WallClock,
+    run_in_thread: ThreadRunner,
+    keyring: Keyring | None = None,
 ) -> Backups:
     """Return the backups of a node.
 

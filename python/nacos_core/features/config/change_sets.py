@@ -11,8 +11,8 @@ from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.change_store.records import ConfigItem, ValueItem
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.records import ConfigItem, ValueItem
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues, RemoveConfig
 from nacos_core.features.config.edits import FINISHED_BYTES_MAX, ConfigEdit, fill_all
 from nacos_core.features.config.refills import Refill
@@ -50,7 +50,7 @@ GUARDS_COUNT_MAX: Final = 10_000
 """Configurations that a set requires to be unchanged, besides those that it changes."""
 
 
-def revision_of(config: "ConfigView | None") -> str:
+def revision_of(config: ConfigView | None) -> str:
     """Return a digest of a content with all its attributes; empty if there is none. Like an MD5, it is for readers."""
     if config is None:
         return ""
@@ -98,10 +98,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         """The changes of named values, which only ``ApplyWithValues`` has."""
         return ()
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return *self._creations(), *self.edits(), *self.find_refills(state)
 
-    def find_refills(self, state: "StateMachine") -> list[Refill]:
+    def find_refills(self, state: StateMachine) -> list[Refill]:
         """Return the stored templates that its values change, except those that it replaces or removes."""
         references = {each.reference for each in self.values if each.concerns_users(state[Values])}
         if not references:
@@ -112,7 +112,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         # The release of a step has the values of its own change. Its rollout ends if one of the others changes.
         return [Refill(*each) for each in templates if not (each[3] and is_step(configs, each[:3], each[3]))]
 
-    def fill_all(self, state: "StateMachine") -> Iterator[tuple[ConfigEdit, Filling | None]]:
+    def fill_all(self, state: StateMachine) -> Iterator[tuple[ConfigEdit, Filling | None]]:
         """Yield its edits and the other users of its values, with their finished contents. See ``fill_all``."""
         check_together(state[Values], self.values)
         filler = Filler(state[Values], (each.build_value(state[Values]) for each in self.values))
@@ -155,7 +155,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             if count > 1:
                 raise ConfigRefused(f"this apply changes {'/'.join(key)} {count} times: name it once")
 
-    def compare(self, hub: "Hub", only: set[Key] | None = None) -> Iterator[str]:
+    def compare(self, hub: Hub, only: set[Key] | None = None) -> Iterator[str]:
         """Yield a text for each configuration and namespace that the caller has read: its name if it has changed."""
         for key, revision in chain(((each.command.key, each.base) for each in self.changes), self.guards):
             if only is None or key in only:
@@ -163,11 +163,11 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         for name, count in self.counts.items():
             yield "" if hub.configs.count(name) == count else f"the number of configurations in {name}"
 
-    def find_outdated_values(self, state: "StateMachine") -> list[str]:
+    def find_outdated_values(self, state: StateMachine) -> list[str]:
         """Return the names of the values that have changed since the caller read them."""
         return [f"the value {each.reference}" for each in self.values if each.is_outdated(state[Values])]
 
-    def _find_touched(self, hub: "Hub") -> set[Key] | None:
+    def _find_touched(self, hub: Hub) -> set[Key] | None:
         """Return the configurations that have changed since the proposer compared them; None if that is unknown.
 
         The proposer compares in slices. Doing it all again here would double the time in which a member is silent.
@@ -180,13 +180,13 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             return None  # the history has dropped some
         return {(each.namespace, each.group, each.data_id) for each in events}
 
-    def find_refusal(self, hub: "Hub") -> Refusal | None:
+    def find_refusal(self, hub: Hub) -> Refusal | None:
         """Return the outcome with which it would be refused now, or None."""
         if conflict := next(filter(None, self.compare(hub, self._find_touched(hub))), None):
             return Refusal("cas", conflict)
         return self.find_quota_refusal(hub)
 
-    def find_quota_refusal(self, hub: "Hub") -> Refusal | None:
+    def find_quota_refusal(self, hub: Hub) -> Refusal | None:
         """Return the outcome with which a quota would refuse it now, or None."""
         # A new configuration takes the place of a removed one of its group, so it is checked under that name.
         freed: dict[tuple[str, str], list[Key]] = {}
@@ -201,7 +201,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         refusal = hub.configs.check_quotas(wanted)
         return None if refusal is None else Refusal(*refusal)
 
-    def check(self, state: "StateMachine") -> Refusal | None:
+    def check(self, state: StateMachine) -> Refusal | None:
         """Return or raise the refusal that it would get now, apart from those of ``fill_all``."""
         with refuse_invalid():
             self.check_limits()
@@ -212,7 +212,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         outdated = self.find_outdated_values(state)
         return Refusal("cas", outdated[0]) if outdated else None
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if refusal := self.check(state):
             return refusal
         refills = [(each, filling) for each, filling in self.fill_all(state) if isinstance(each, Refill) and filling]
@@ -245,7 +245,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         store.note(configs=items, values=tuple(values), filled=tuple(dict.fromkeys(filled)), undoes=self.undone_id)
 
     def _change_values(
-        self, state: "StateMachine", revision: int, now_ms: int, refills: list[tuple[Refill, Filling]]
+        self, state: StateMachine, revision: int, now_ms: int, refills: list[tuple[Refill, Filling]]
     ) -> None:
         """Store the values, and the finished contents of the templates that stay."""
         if not self.values:
@@ -275,10 +275,10 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
 
     values: list[ValueChange] = msgspec.field(default_factory=list)
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return *super().parts(state), *(ResourceKey("value", each.namespace, name=each.name) for each in self.values)
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         """Count each text once for each user. Values may use the reserve: a password must be changeable."""
         edits, users_counts = super().growth(state), state.hub.configs.count_users()
         sizes = (
@@ -311,7 +311,7 @@ def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges
     return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
 
 
-def rebase_apply(state: "StateMachine", command: ApplyChanges) -> ApplyChanges:
+def rebase_apply(state: StateMachine, command: ApplyChanges) -> ApplyChanges:
     """Give an apply the present revisions as its conditions."""
     replace, configs = msgspec.structs.replace, state.hub.configs
     changes = [replace(each, base=revision_of(configs.get(*each.command.key))) for each in command.changes]
@@ -331,7 +331,7 @@ def describe_items(command: ApplyChanges, number: object, *, is_rollout: bool) -
         yield from (("rollout.item", each.describe()[0], detail) for each in command.edits())
 
 
-def find_filler(command: Command, state: "StateMachine") -> Filler:
+def find_filler(command: Command, state: StateMachine) -> Filler:
     """Return a filler with the values as they will be after a command."""
     values = state[Values]
     if isinstance(command, ConfigEdit):  # the frequent case
@@ -342,7 +342,7 @@ def find_filler(command: Command, state: "StateMachine") -> Filler:
 
 
 def republish(
-    key: Key, config: "ConfigView", current: "ConfigView | None", user: str | None, ip: str | None
+    key: Key, config: ConfigView, current: ConfigView | None, user: str | None, ip: str | None
 ) -> PublishConfig:
     """Return the publication that restores a version with exactly its attributes."""
     values = config.attributes()
@@ -352,7 +352,7 @@ def republish(
     return PublishConfig(*key, config.content, config.type, **fields).with_values(is_template, current)
 
 
-def build_reversals(hub: "Hub", items: Iterable[ConfigItem], user: str | None, ip: str | None) -> list[ConfigChange]:
+def build_reversals(hub: Hub, items: Iterable[ConfigItem], user: str | None, ip: str | None) -> list[ConfigChange]:
     """Return the changes that take applied ones back. They are refused if a configuration has changed since.
 
     Raises:

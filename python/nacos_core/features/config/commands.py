@@ -56,35 +56,35 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
         """The attribute of ``PublishWithValues``, which this command omits."""
         return None
 
-    def with_values(self, values: str | None, current: "ConfigView | None") -> "PublishConfig":
+    def with_values(self, values: str | None, current: ConfigView | None) -> PublishConfig:
         """Return this publication with the attribute ``values``. It gets the newer tag only if that is needed."""
         if values == IS_TEMPLATE or (values == "" and current is not None and current.values):
             return PublishWithValues(**msgspec.structs.asdict(self), values=values)
         return self
 
-    def new_version(self, configs: "Configs") -> NewVersion:
+    def new_version(self, configs: Configs) -> NewVersion:
         is_kept, is_template = self.schema is None and not self.create_only, bool(self.values)
         if is_kept and (kept := configs.kept_schema(*self.key, self.type)):
             type, schema = kept
             return NewVersion(self.content, type, self.encrypted_data_key, schema, "formal version", is_template)
         return NewVersion(self.content, self.type, self.encrypted_data_key, self.schema, "command", is_template)
 
-    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+    def replaced_versions(self, configs: Configs) -> list[ConfigView]:
         return [] if self.create_only else super().replaced_versions(configs)
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return Growth(len(self.content) + len(self.schema or "") + len(self.encrypted_data_key) + 2 * ITEM_BYTES)
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         outcome, has_changed = state.hub.configs.publish(now_ms, encode(self._for_core()), self._fill(state))
         if has_changed:
             state.note_config(self.key)
         return outcome if isinstance(outcome, str) else Refusal(*outcome)
 
-    def _for_core(self) -> "PublishConfig":
+    def _for_core(self) -> PublishConfig:
         return msgspec.structs.replace(self, message="") if self.message else self  # the core takes no message
 
-    def digest_after(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest_after(self, state: StateMachine, now_ms: int) -> str | None:
         return md5(self.content)  # the store may already hold a later publication
 
 
@@ -101,7 +101,7 @@ class PublishWithValues(PublishConfig, frozen=True, tag="config.publish.values")
     def _flattening_remedy(self) -> str:
         return ""
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return Growth(super().growth(state).bytes_count + self._finished_bytes(state))
 
     def _for_core(self) -> PublishConfig:
@@ -119,10 +119,10 @@ class RemoveConfig(ConfigEdit, frozen=True, tag="config.remove"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> None:
+    def new_version(self, configs: Configs) -> None:
         return None
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         is_removed = state.hub.configs.remove(
             *self.key, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
         )
@@ -143,10 +143,10 @@ class DescribeConfig(ConfigEdit, frozen=True, tag="config.describe"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> None:
+    def new_version(self, configs: Configs) -> None:
         return None
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         return state.hub.configs.describe(
             *self.key,
             description=self.description,
@@ -165,7 +165,7 @@ class RollbackConfig(ConfigEdit, frozen=True, tag="config.rollback"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> NewVersion | None:
+    def new_version(self, configs: Configs) -> NewVersion | None:
         event = configs.history_event(self.event_id)
         if event is None or event.operation == "I":
             return None  # it will be refused, or removes the configuration
@@ -176,11 +176,11 @@ class RollbackConfig(ConfigEdit, frozen=True, tag="config.rollback"):
     def _flattening_remedy(self) -> str:
         return ""
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         event = state.hub.configs.history_event(self.event_id)
         return Growth(ITEM_BYTES + (0 if event is None else len(event.config.content)) + self._finished_bytes(state))
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         filling = self._fill(state)
         with refuse_invalid():
             outcome, is_changed = state.hub.configs.roll_back(
@@ -210,10 +210,10 @@ class TrimHistory(Command, frozen=True, tag="history.trim"):
     after_id: int
     scan_count: int
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("history"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return str(
             state.hub.configs.trim_history(self.before_ms, self.keep_count, self.after_id, self.scan_count) or ""
         )

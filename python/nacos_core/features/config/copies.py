@@ -1,6 +1,6 @@
 """Bulk writes of configurations by an import or a clone, and their policy for existing configurations."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 from typing import TYPE_CHECKING, Protocol
 
@@ -11,8 +11,6 @@ from nacos_core.errors import AlreadyExists, ConfigRefused, InvalidParameter, Na
 from nacos_core.results.config import BulkResult, Name
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
     from nacos_core.features.config.commands import PublishConfig
     from nacos_core.replication.proposals import Result
 
@@ -31,7 +29,7 @@ class Policy(Enum):
     OVERWRITE = "OVERWRITE"
 
     @classmethod
-    def named(cls, name: str) -> "Policy":
+    def named(cls, name: str) -> Policy:
         """Return the policy with this name. Raise ``InvalidParameter`` if there is none."""
         try:
             return cls(name)
@@ -44,11 +42,11 @@ class Runner(Protocol):
     """Makes the writes of one request, and long work, without delaying other requests."""
 
     async def apply_all(
-        self, commands: "Iterable[PublishConfig]", at_once_count: int, is_last: "Callable[[Result], bool]"
-    ) -> "list[Result]":
+        self, commands: Iterable[PublishConfig], at_once_count: int, is_last: Callable[[Result], bool]
+    ) -> list[Result]:
         """See ``Writes.apply_all``."""
 
-    async def for_each[Item](self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
+    async def for_each[Item](self, items: Iterable[Item], do: Callable[[Item], None]) -> None:
         """Call ``do`` for each item, in slices."""
 
 
@@ -63,8 +61,8 @@ def taken_from[Item](items: list[Item]) -> Iterator[Item]:
 
 
 def planned(
-    commands: "Iterable[PublishConfig]", policy: Policy, find_md5: "Callable[[str, str, str], str]"
-) -> "Iterator[PublishConfig]":
+    commands: Iterable[PublishConfig], policy: Policy, find_md5: Callable[[str, str, str], str]
+) -> Iterator[PublishConfig]:
     """Yield the commands that ``write`` would apply now."""
     for command in commands:
         if policy is Policy.OVERWRITE or not find_md5(*command.key):
@@ -74,10 +72,10 @@ def planned(
 
 
 async def write(
-    commands: "list[PublishConfig]",
+    commands: list[PublishConfig],
     policy: Policy,
     runner: Runner,
-    explain: "Callable[[OverQuota], object]" = str,
+    explain: Callable[[OverQuota], object] = str,
 ) -> BulkResult:
     """Publish the configurations in order, and remove the commands from the list.
 
@@ -93,14 +91,14 @@ async def write(
     names: list[Name] = []
     copied = BulkResult(0, 0)
 
-    def prepare(command: "PublishConfig") -> "PublishConfig":
+    def prepare(command: PublishConfig) -> PublishConfig:
         names.append(Name(command.data_id, command.group))
         return msgspec.structs.replace(command, create_only=policy is not Policy.OVERWRITE)
 
-    def is_last(result: "Result") -> bool:
+    def is_last(result: Result) -> bool:
         return isinstance(result, NacosCoreError) and (aborts or not isinstance(result, _OF_ONE_CONFIG))
 
-    def count(result: "Result") -> None:
+    def count(result: Result) -> None:
         name = next(rest)
         match result:
             case AlreadyExists() if aborts:

@@ -8,7 +8,7 @@ from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import VALUE_GROUP
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.folders import ApplyFolder, FolderMarks, find_revision
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.results.applies import ServerChange, Standing, VersionStanding

@@ -47,7 +47,7 @@ class OfConfig(Command, frozen=True):
     def describe(self) -> tuple[str, str]:
         return f"{self.namespace}:{self.group}:config/{self.data_id}", ""
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return state.hub.configs.md5(*self.key) or None
 
 
@@ -58,19 +58,19 @@ class ConfigEdit(OfConfig, frozen=True):
     def _message(self) -> str:
         return self.message  # type: ignore[attr-defined, no-any-return]  # a field of this class would come first
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey(CONFIGURATION, self.namespace, self.group, self.data_id),)
 
-    def new_version(self, configs: "Configs") -> NewVersion | None:
+    def new_version(self, configs: Configs) -> NewVersion | None:
         """Return the version that clients would get, for validation and protections; None if there is none."""
         raise TypeError(f"{type(self).__name__} must declare its new version")
 
-    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+    def replaced_versions(self, configs: Configs) -> list[ConfigView]:
         """Return the stored versions whose clients would get the new one."""
         formal = configs.get(*self.key)
         return [] if formal is None else [formal]
 
-    def fill(self, configs: "Configs", filler: Filler) -> Filling | None:
+    def fill(self, configs: Configs, filler: Filler) -> Filling | None:
         """Return the finished content of the new version, if that is a template.
 
         Raises:
@@ -95,10 +95,10 @@ class ConfigEdit(OfConfig, frozen=True):
         """How to replace a template on purpose; empty if this command may do that."""
         return "publish it with --no-values (parameter values=false) to end the filling in"
 
-    def _fill(self, state: "StateMachine") -> Filling | None:
+    def _fill(self, state: StateMachine) -> Filling | None:
         return self.fill(state.hub.configs, Filler(state[Values]))
 
-    def _finished_bytes(self, state: "StateMachine") -> int:
+    def _finished_bytes(self, state: StateMachine) -> int:
         with suppress(CommandRefused):  # its values may come with the same apply, whose size is limited
             if (filling := self._fill(state)) is not None:
                 return len(filling.content)
@@ -107,7 +107,7 @@ class ConfigEdit(OfConfig, frozen=True):
     def describe(self) -> tuple[str, str]:
         return super().describe()[0], self._message
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if not self._message:
             return self._edit(state, now_ms)
         last_id = state.hub.configs.last_event_id
@@ -115,11 +115,11 @@ class ConfigEdit(OfConfig, frozen=True):
         state.hub.configs.annotate(last_id, self._message)
         return outcome
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         raise TypeError(f"{type(self).__name__} must define its change")
 
 
-def find_config_edits(command: Command, state: "StateMachine") -> Sequence[ConfigEdit]:
+def find_config_edits(command: Command, state: StateMachine) -> Sequence[ConfigEdit]:
     """Return the edits in a command that need validation and protections: all, except those of follow-ups."""
     if isinstance(command, ConfigEdit):  # the frequent case
         return (command,)
@@ -128,7 +128,7 @@ def find_config_edits(command: Command, state: "StateMachine") -> Sequence[Confi
 
 
 def fill_all(
-    edits: Iterable[ConfigEdit], configs: "Configs", filler: Filler
+    edits: Iterable[ConfigEdit], configs: Configs, filler: Filler
 ) -> Iterator[tuple[ConfigEdit, Filling | None]]:
     """Yield each edit with the result of its ``fill``. Raise ``CommandRefused`` if they are too large together."""
     room_bytes = FINISHED_BYTES_MAX
@@ -143,7 +143,7 @@ def fill_all(
         yield edit, filling
 
 
-def check_fillings(edits: Iterable[ConfigEdit], state: "StateMachine") -> None:
+def check_fillings(edits: Iterable[ConfigEdit], state: StateMachine) -> None:
     """Raise ``CommandRefused`` if one of several edits would, for its values or for replacing a template."""
     for _ in fill_all(edits, state.hub.configs, Filler(state[Values])):
         pass

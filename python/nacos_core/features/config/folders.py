@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import VALUE_GROUP
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command, Growth, NotApplied, Parts, RawOutcome, ResourceKey
@@ -67,7 +67,7 @@ class FolderMarks:
         self.marks = dict(saved.folder_marks)
 
 
-def find_revision(state: "StateMachine", key: Key) -> str:
+def find_revision(state: StateMachine, key: Key) -> str:
     """Return the present revision of a configuration or value; empty if it does not exist."""
     if key[1] != VALUE_GROUP:
         return revision_of(state.hub.configs.get(*key))
@@ -75,7 +75,7 @@ def find_revision(state: "StateMachine", key: Key) -> str:
     return "" if value is None else str(value.current.revision)
 
 
-def _mark(state: "StateMachine", keys: Iterable[Key], user: str | None) -> None:
+def _mark(state: StateMachine, keys: Iterable[Key], user: str | None) -> None:
     """Mark the present versions."""
     marks = state[FolderMarks]
     for key in keys:
@@ -90,13 +90,13 @@ class ApplyFolder(ApplyWithValues, frozen=True, tag="config.apply.folder"):
 
     shown_tag = "config.apply"
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return *super().parts(state), ResourceKey("folder")
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return super().growth(state) if self.values else ApplyChanges.growth(self, state)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         outcome = super().apply(state, index, now_ms)
         if not isinstance(outcome, NotApplied):
             _mark(state, (each.key for each in self.edits()), self.source_user)
@@ -110,10 +110,10 @@ class ConfirmFolder(Command, frozen=True, tag="config.confirm"):
     revisions: list[tuple[Key, str]]
     source_user: str | None = None
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("folder"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         _mark(
             state, [key for key, revision in self.revisions if find_revision(state, key) == revision], self.source_user
         )

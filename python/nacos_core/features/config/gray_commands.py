@@ -30,7 +30,7 @@ class _OfGray(ConfigEdit, frozen=True):
     def _flattening_remedy(self) -> str:
         return "publish the gray release with --values (parameter values=true)"
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         release = find_release(state.hub.configs, self.key, self.name)
         return None if release is None else release.config.md5
 
@@ -54,7 +54,7 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> NewVersion:
+    def new_version(self, configs: Configs) -> NewVersion:
         return build_release_version(self, configs.get(*self.key))
 
     @property
@@ -62,14 +62,14 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
         """The attribute of the release: ``IS_TEMPLATE`` or None."""
         return None
 
-    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+    def replaced_versions(self, configs: Configs) -> list[ConfigView]:
         release = find_release(configs, self.key, self.name)
         return super().replaced_versions(configs) + ([] if release is None else [release.config])
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         return self.store(state, now_ms, self._fill(state))
 
-    def store(self, state: "StateMachine", now_ms: int, filling: Filling | None) -> RawOutcome:
+    def store(self, state: StateMachine, now_ms: int, filling: Filling | None) -> RawOutcome:
         """Store the release, with this finished content if it is a template."""
         with refuse_invalid():  # the rule
             outcome = state.hub.configs.publish_gray(
@@ -100,7 +100,7 @@ class PublishGrayTemplate(PublishGray, frozen=True, tag="gray.publish.values"):
     def values(self) -> str:
         return IS_TEMPLATE
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return Growth(super().growth(state).bytes_count + self._finished_bytes(state))
 
 
@@ -113,10 +113,10 @@ class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> None:
+    def new_version(self, configs: Configs) -> None:
         return None
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         is_removed = state.hub.configs.remove_gray(
             *self.key, self.name, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
         )
@@ -135,11 +135,11 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
     source_ip: str | None = None
     message: str = ""
 
-    def new_version(self, configs: "Configs") -> NewVersion | None:
+    def new_version(self, configs: Configs) -> NewVersion | None:
         release = find_release(configs, self.key, self.name)
         return None if release is None else build_release_version(release.config, configs.get(*self.key))
 
-    def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+    def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         if is_step(state.hub.configs, self.key, self.name):  # it may have values that are not stored yet
             remedy = "let the rollout finish, or take it back with `nacos-core changes undo`"
             raise CommandRefused(f"the gray release {self.name} is one part of a rollout: {remedy}")
@@ -156,7 +156,7 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
             state.note_config(self.key)
         return from_core(outcome)
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return OfConfig.digest(self, state, now_ms)
 
 
@@ -165,7 +165,7 @@ class WithGray(Command, frozen=True):
 
     release: PublishGray | PublishGrayTemplate
 
-    def final_publication(self, configs: "Configs") -> PublishConfig:
+    def final_publication(self, configs: Configs) -> PublishConfig:
         """Return the publication that the promotion will amount to."""
         release, formal = self.release, configs.get(*self.release.key)
         type = release.type or (formal.type if formal else "text")
@@ -175,7 +175,7 @@ class WithGray(Command, frozen=True):
         return PublishConfig(*release.key, release.content, type, **kept).with_values(release.values, formal)
 
 
-def build_release_version(release: "PublishGray | ConfigView", formal: "ConfigView | None") -> NewVersion:
+def build_release_version(release: PublishGray | ConfigView, formal: ConfigView | None) -> NewVersion:
     """Return the version of a gray release. It has the schema of the formal version, and its type by default."""
     type, schema = (release.type, None) if formal is None else (release.type or formal.type, formal.schema)
     return NewVersion(release.content, type, release.encrypted_data_key, schema, "formal version", bool(release.values))

@@ -4,18 +4,15 @@ When room is short, the feature ``memory`` deletes events before their time.
 """
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 
 from nacos_core import limits
-from nacos_core._core import HISTORY_KEEP_COUNT
+from nacos_core._core import HISTORY_KEEP_COUNT, Configs, ConfigView, HistoryEvent, Hub
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 from nacos_core.replication.retention import find_start
-
-if TYPE_CHECKING:
-    from nacos_core._core import Configs, ConfigView, HistoryEvent, Hub
 
 HISTORY_TRIM_MS: Final = 10 * 60 * 1000
 HISTORY_LOOK_COUNT: Final = 1000
@@ -26,7 +23,7 @@ SETBACKS_COUNT_MAX: Final = 16
 _READ_COUNT: Final = 100
 
 
-def read_events(configs: "Configs", first_id: int, last_id: int) -> "Iterator[HistoryEvent]":
+def read_events(configs: Configs, first_id: int, last_id: int) -> Iterator[HistoryEvent]:
     """Yield the events of all configurations in a range of ids, the newest first. The history may change meanwhile."""
     while first_id <= last_id:
         events = configs.events_before(last_id + 1, min(_READ_COUNT, last_id - first_id + 1))
@@ -35,10 +32,10 @@ def read_events(configs: "Configs", first_id: int, last_id: int) -> "Iterator[Hi
 
 
 def build_rollback(
-    event: "HistoryEvent",
+    event: HistoryEvent,
     source_user: str | None,
     source_ip: str | None,
-    current: "ConfigView | None" = None,
+    current: ConfigView | None = None,
     message: str = "",
 ) -> RollbackConfig | PublishConfig:
     """Build the command that restores the content and attributes that an event shows.
@@ -84,7 +81,7 @@ class Setbacks:
 
     saved_type = SavedSetbacks
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.event_ids: list[int] = []
 

@@ -9,20 +9,20 @@ import logging
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
-from nacos_core.features.change_store.commands import PartOf
+from nacos_core.common.names import Key
+from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.gray_commands import RemoveGray
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs
-    from nacos_core.common.names import Key
-    from nacos_core.replication.commands import Command
 
 
 _logger = logging.getLogger(__name__)
 
 
-def build_endings(configs: "Configs", command: "Command", after_id: int) -> list[RemoveGray]:
+def build_endings(configs: Configs, command: Command, after_id: int) -> list[RemoveGray]:
     """Return the commands that end the orphans of the configurations that an applied command has removed or created.
 
     Args:
@@ -55,20 +55,20 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
     return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]
 
 
-def attribute(configs: "Configs", ending: RemoveGray) -> "Command":
+def attribute(configs: Configs, ending: RemoveGray) -> Command:
     """Return an ending as a part of the change that has removed its configuration."""
     events = configs.history(*ending.key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
     removal = next((each for each in events if each.gray is None and each.operation == "D"), None)
     return ending if removal is None else PartOf(ending, f"event-{removal.id}")
 
 
-def has_removal(configs: "Configs", key: "Key", after_id: int) -> bool:
+def has_removal(configs: Configs, key: Key, after_id: int) -> bool:
     """Return whether a configuration was removed after the event ``after_id``."""
     events = configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
     return any(each.id > after_id and each.gray is None and each.operation == "D" for each in events)
 
 
-def _find_newer(configs: "Configs", key: "Key", after_id: int) -> set[str]:
+def _find_newer(configs: Configs, key: Key, after_id: int) -> set[str]:
     """Return the releases that have changed since a removal after the event ``after_id``, such as in its batch."""
     names: set[str] = set()
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
@@ -78,7 +78,7 @@ def _find_newer(configs: "Configs", key: "Key", after_id: int) -> set[str]:
     return set()
 
 
-def _end_orphans(configs: "Configs", key: "Key") -> list[RemoveGray]:
+def _end_orphans(configs: Configs, key: Key) -> list[RemoveGray]:
     """End the releases that nobody has published since the latest removal, in the name of its author."""
     releases = {each.name: each for each in configs.grays(*key)}
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:

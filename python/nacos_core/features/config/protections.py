@@ -18,7 +18,7 @@ _is_encoded = re.compile(rb"[\w+/\r\n-]*+[=\r\n]*+").fullmatch
 """Matches hexadecimal digits and all variants of Base64."""
 
 
-def check_protections(hub: "Hub", edit: ConfigEdit) -> ConfigRefused | None:
+def check_protections(hub: Hub, edit: ConfigEdit) -> ConfigRefused | None:
     """Return the error for an edit that would remove a protection, or None."""
     if isinstance(edit, PublishConfig) and edit.schema and edit.schema.isspace() and _replaces_schema(hub, edit):
         text = "is blank and would replace the current one: send an empty schema to remove it"
@@ -26,11 +26,11 @@ def check_protections(hub: "Hub", edit: ConfigEdit) -> ConfigRefused | None:
     return _check_encryption(hub, edit) if edit.data_id.startswith(ENCRYPTED_PREFIX) else None
 
 
-def _replaces_schema(hub: "Hub", edit: ConfigEdit) -> bool:
+def _replaces_schema(hub: Hub, edit: ConfigEdit) -> bool:
     return any((old.schema or "").strip() for old in edit.replaced_versions(hub.configs))
 
 
-def _check_encryption(hub: "Hub", edit: ConfigEdit) -> ConfigRefused | None:
+def _check_encryption(hub: Hub, edit: ConfigEdit) -> ConfigRefused | None:
     new = edit.new_version(hub.configs)
     if new is None:
         return None

@@ -22,10 +22,10 @@ class SetConfigQuota(Command, frozen=True, tag="quota.set"):
     count_max: int | None
     content_bytes_max: int | None
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("quota", self.namespace, self.group),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Quotas].set(self.namespace, self.group, self.count_max, self.content_bytes_max)
         return None
 
@@ -33,7 +33,7 @@ class SetConfigQuota(Command, frozen=True, tag="quota.set"):
         place = f"namespace {self.namespace}" + (f", group {self.group}" if self.group else "")
         return place, f"count {self.count_max}, bytes {self.content_bytes_max}"
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of([each for each in state[Quotas] if each.namespace == self.namespace])
 
 
@@ -47,10 +47,10 @@ class SetQuotaDefaults(Command, frozen=True, tag="quota.defaults"):
     namespace_count_max: int
     content_bytes_max: int
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("quota"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Quotas].set_defaults(QuotaDefaults(**msgspec.structs.asdict(self)))
         return None
 

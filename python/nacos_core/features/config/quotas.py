@@ -49,7 +49,7 @@ class Quotas:
 
     saved_type = SavedQuotas
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._own: dict[tuple[str, str], Quota] = {}
         self.defaults = QuotaDefaults()

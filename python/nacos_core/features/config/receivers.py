@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -61,7 +61,7 @@ REJECTED_VERSIONS: Final = Topic(
 """``tasks/reports.py`` answers these four topics. Members of 0.2.0 do not know them."""
 
 
-ForEach: TypeAlias = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]
+type ForEach = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]
 
 
 class Receivers(msgspec.Struct):
@@ -79,7 +79,7 @@ read_clients: Final = msgspec.json.Decoder(list[ListeningClient]).decode
 read_reports: Final = msgspec.json.Decoder(list[ClientReport]).decode
 
 
-def find_served(configs: "Configs", key: Key) -> dict[str, str]:
+def find_served(configs: Configs, key: Key) -> dict[str, str]:
     """Return the MD5 of each version that clients get now, with the name of its gray release or an empty text."""
     names = [*(each.name for each in configs.grays(*key)), ""]
     versions = ((configs.served(*key, name), name) for name in names)

@@ -19,11 +19,11 @@ class Refill(ConfigEdit, frozen=True, tag="value.fill"):
     """Name of the gray release; empty for the formal version."""
     message: str = ""
 
-    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+    def replaced_versions(self, configs: Configs) -> list[ConfigView]:
         release = find_release(configs, self.key, self.release)
         return super().replaced_versions(configs) if release is None else [release.config]
 
-    def new_version(self, configs: "Configs") -> NewVersion | None:
+    def new_version(self, configs: Configs) -> NewVersion | None:
         version = formal = configs.get(*self.key)
         if self.release:
             release = find_release(configs, self.key, self.release)

@@ -14,17 +14,17 @@ STEP: Final = "step"
 """The kind of the releases in which a set of changes is rolled out. They all select the same clients."""
 
 
-def find_release(configs: "Configs", key: Key, name: str) -> "GrayView | None":
+def find_release(configs: Configs, key: Key, name: str) -> GrayView | None:
     """Return the gray release with this name."""
     return next((each for each in configs.grays(*key) if each.name == name), None)
 
 
-def is_step(configs: "Configs", key: Key, name: str) -> bool:
+def is_step(configs: Configs, key: Key, name: str) -> bool:
     """Return whether a gray release has the kind ``STEP``."""
     return (release := find_release(configs, key, name)) is not None and release.kind == STEP
 
 
-def find_unchanged(configs: "Configs", key: Key, changed: Container[tuple[Key, str]] = ()) -> list[str]:
+def find_unchanged(configs: Configs, key: Key, changed: Container[tuple[Key, str]] = ()) -> list[str]:
     """Return the names of the gray releases that hide a change of the formal version from their clients.
 
     Args:
@@ -33,7 +33,7 @@ def find_unchanged(configs: "Configs", key: Key, changed: Container[tuple[Key, s
     return [each.name for each in configs.grays(*key) if (key, each.name) not in changed]
 
 
-def find_formal_change(configs: "Configs", key: Key, release: "GrayView") -> FormalChange | None:
+def find_formal_change(configs: Configs, key: Key, release: GrayView) -> FormalChange | None:
     """Return the last change of the formal content if it differs from that at the start of a release."""
     formal = configs.get(*key)
     current_md5 = "" if formal is None else formal.md5
@@ -52,7 +52,7 @@ def find_formal_change(configs: "Configs", key: Key, release: "GrayView") -> For
     return last or FormalChange(formal.last_modified_ms, formal.source_user)
 
 
-def _find_start(events: "Sequence[HistoryEvent]", name: str, current_md5: str) -> int | None:
+def _find_start(events: Sequence[HistoryEvent], name: str, current_md5: str) -> int | None:
     """Return the id of the event that began a release. The events are the newest first."""
     start, formal_md5s = None, {current_md5}
     for event in events:
@@ -70,5 +70,5 @@ def _find_start(events: "Sequence[HistoryEvent]", name: str, current_md5: str) -
     return None if start is None else start.id
 
 
-def _find_replaced_md5(event: "HistoryEvent") -> str:
+def _find_replaced_md5(event: HistoryEvent) -> str:
     return "" if event.operation == "I" else event.config.md5

@@ -1,7 +1,8 @@
 """Builds the commands that publish, describe and remove configurations."""
 
+from collections.abc import Callable, Mapping
 from operator import attrgetter
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -14,8 +15,6 @@ from nacos_core.features.values.filling import has_references
 from nacos_core.formats.content_types import type_of_name, type_of_new_template
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from nacos_core._core import ConfigView
 
 _FLAGS: Final = tuple((name, int(each.omitted)) for name, each in ATTRIBUTES.items() if each.omitted)
@@ -24,7 +23,7 @@ _NO_ATTRIBUTES: Final = (None,) * len(_FLAGS)
 _attributes_of: Final = attrgetter(*(name for name, _ in _FLAGS))
 _TYPE_FLAG: Final = int(Omitted.TYPE)
 
-FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
+type FindConfig = Callable[[str, str, str], ConfigView | None]
 """Returns the current configuration of a namespace, group and data id."""
 
 
@@ -41,7 +40,7 @@ class ConfigCommands:
         data_id: str,
         content: str,
         type: str | None,
-        attributes: "Mapping[str, str | None]",
+        attributes: Mapping[str, str | None],
         *,
         cas_md5: str = "",
         create_only: bool = False,
@@ -162,7 +161,7 @@ class ConfigCommands:
 
 
 def _merge_attributes(
-    attributes: "Mapping[str, str | None]", current: "ConfigView | None"
+    attributes: Mapping[str, str | None], current: ConfigView | None
 ) -> tuple[dict[str, str | None], int]:
     """Return the given attributes with the stored values of the omitted ones, and the flags of those."""
     if not attributes and (current is None or _attributes_of(current) == _NO_ATTRIBUTES):  # the frequent case

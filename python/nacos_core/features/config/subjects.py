@@ -5,16 +5,16 @@ from typing import TYPE_CHECKING
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.values.filling import Filler
 from nacos_core.formats.validation.schema import DOCUMENT_TYPES, TYPES, Subject
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.features.values.filling import Filler
 
 _logger = logging.getLogger(__name__)
 
 
-def plan_check(hub: "Hub", edit: ConfigEdit, filler: "Filler") -> Subject | None:
+def plan_check(hub: Hub, edit: ConfigEdit, filler: Filler) -> Subject | None:
     """Return the check that an edit needs before it goes into the log, or None. A template is filled in for it."""
     new = edit.new_version(hub.configs)
     if new is None:

@@ -30,10 +30,10 @@ class Transaction(OfConfig, frozen=True, tag="transaction"):
     Changes of metadata are only attempts: a service that exists is not created, and one that is in use is not deleted.
     """
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return *self.publications, *self.others
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if state.hub.configs.md5(*self.key) != self.md5:
             return Refusal("cas")
         if refusal := state.hub.configs.check_quotas([(*each.key, each.content) for each in self.publications]):
@@ -48,7 +48,7 @@ class Transaction(OfConfig, frozen=True, tag="transaction"):
         return incomplete
 
 
-def report_part(state: "StateMachine", index: int, part: Command, problem: Problem) -> Incomplete:
+def report_part(state: StateMachine, index: int, part: Command, problem: Problem) -> Incomplete:
     """Return the outcome of a command that was applied except for one part.
 
     Edits are checked before the first part is applied. The refusal of one is therefore unexpected, and a failure.

@@ -37,7 +37,7 @@ def predict_publication(old: Version | None, command: PublishConfig) -> Version:
     return build_version(command.content, old, fields)
 
 
-def read_version(view: "ConfigView | None") -> Version | None:
+def read_version(view: ConfigView | None) -> Version | None:
     """Return a stored configuration as a version."""
     if view is None:
         return None
@@ -45,7 +45,7 @@ def read_version(view: "ConfigView | None") -> Version | None:
     return build_version(view.content, None, fields)
 
 
-def to_stored(version: "Version | ConfigView") -> Stored:
+def to_stored(version: Version | ConfigView) -> Stored:
     """Return a version for the process that reads keys."""
     if isinstance(version, Version):
         fields = version.fields

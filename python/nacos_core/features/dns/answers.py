@@ -64,7 +64,7 @@ _ADDRESS_CHARACTERS: Final = frozenset(":%[]")
 
 Instance: TypeAlias = tuple[str, int, float]
 """Address, port and weight."""
-Draw: TypeAlias = Callable[[str, str, str, int | None, int, int], Sequence[Instance]]
+type Draw = Callable[[str, str, str, int | None, int, int], Sequence[Instance]]
 """Selects random instances by weight. Arguments: service, IP version (4, 6 or None for both), maximum count, seed."""
 
 

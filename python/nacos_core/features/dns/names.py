@@ -13,7 +13,7 @@ from typing import TypeAlias
 
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 
-Lookup: TypeAlias = Callable[[str, str], tuple[Sequence[Key], bool]]
+type Lookup = Callable[[str, str], tuple[Sequence[Key], bool]]
 """Finds services by namespace and dotted name: longest name first, and whether other names end with this one."""
 Address: TypeAlias = ipaddress.IPv4Address | ipaddress.IPv6Address
 
@@ -61,7 +61,7 @@ class Unknown:
     """A name that does not exist."""
 
 
-Resolution: TypeAlias = FoundService | FoundPorts | FoundInstance | ParentZone | Ambiguous | Unknown
+type Resolution = FoundService | FoundPorts | FoundInstance | ParentZone | Ambiguous | Unknown
 
 
 def resolve(labels: Sequence[str], lookup: Lookup, is_enforced: Callable[[str], bool]) -> Resolution:

@@ -34,14 +34,14 @@ _LENGTH_BYTES = 2
 
 
 def open_dns_port(
-    settings: "Settings",
-    hub: "Hub",
+    settings: Settings,
+    hub: Hub,
     is_serving: Callable[[], bool],
     rng: Callable[[], float],
-    supervisor: "Supervisor",
-    resources: "ExitStack",
+    supervisor: Supervisor,
+    resources: ExitStack,
     on_query: Callable[[str, str], None],
-) -> "DnsPort":
+) -> DnsPort:
     """Open the port of the settings on the first address for clients."""
     assert settings.dns_port is not None, "DNS is on"
     address = resolve(settings.host)[0][1]
@@ -74,10 +74,10 @@ class DnsPort:
         *,
         address: str,
         port: int,
-        hub: "Hub",
+        hub: Hub,
         is_serving: Callable[[], bool],
         rng: Callable[[], float],
-        supervisor: "Supervisor",
+        supervisor: Supervisor,
         now: Callable[[], float] = trio.current_time,
         on_query: Callable[[str, str], None] = lambda address, namespace: None,
     ) -> None:

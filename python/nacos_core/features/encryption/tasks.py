@@ -2,7 +2,7 @@
 
 import logging
 import stat
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -11,13 +11,11 @@ from nacos_core._core import Log, LogError, LogFailed
 from nacos_core.errors import DiskFull, NacosCoreError, NotReady, SettingsError
 from nacos_core.features.encryption.status import summarize
 from nacos_core.results.cluster import EncryptionStatus
+from nacos_core.server.feature import Host
 from nacos_core.system.data_keys import Keyring, StoredKeys, load_keys, make_durable
 from nacos_core.system.secret import describe_exposure
 from nacos_core.system.storage import LOG_FOLDER
 from nacos_core.system.troubles import Trouble
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
 
 DATA_KEY_CHECK_SECONDS: Final = 1.0
 """Interval between two looks at the key file."""
@@ -43,7 +41,7 @@ _STALLED: Final = Trouble(
 class Encryption:
     """The encryption of a node that has a key file."""
 
-    def __init__(self, host: "Host", keyring: Keyring) -> None:
+    def __init__(self, host: Host, keyring: Keyring) -> None:
         self._host = host
         self._keyring = keyring
         self._log = host.raft.log

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.versions import to_stored
+from nacos_core.formats.keys.messages import Stored
 from nacos_core.results.keys import KeyChange, KeyEvent, KeyReach
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent
-    from nacos_core.formats.keys.messages import Stored
     from nacos_core.replication.state_machine import StateMachine
 
 EVENTS_COUNT_MAX: Final = 500
@@ -37,7 +37,7 @@ class _Step(NamedTuple):
 class Past:
     """The latest versions of a configuration, and the steps between them."""
 
-    def __init__(self, state: "StateMachine", key: Key, present: "ConfigView | None", now_ms: int) -> None:
+    def __init__(self, state: StateMachine, key: Key, present: ConfigView | None, now_ms: int) -> None:
         self._state, self._key, self._now_ms = state, key, now_ms
         self.versions: list[Stored] = []
         self.steps: list[_Step] = []
@@ -61,7 +61,7 @@ class Past:
                 self._add_event(events[0])
             yield
 
-    def _add_event(self, event: "HistoryEvent") -> None:
+    def _add_event(self, event: HistoryEvent) -> None:
         expected = None if self._oldest is None else self.versions[self._oldest]
         new = self._oldest
         if expected != (event.updated and to_stored(event.updated)):
@@ -73,7 +73,7 @@ class Past:
         change_id = self._state[ChangeStore].find_id(f"change-{event.id}")
         self.steps.append(_Step(change_id, event.stamped_ms, event.source_user or "", event.message, self._oldest, new))
 
-    def _add_version(self, version: "ConfigView | None") -> int | None:
+    def _add_version(self, version: ConfigView | None) -> int | None:
         if version is None:
             return None
         self.versions.append(to_stored(version))

@@ -6,10 +6,10 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused
+from nacos_core.features.changes.review.edits import Edit
+from nacos_core.features.changes.review.state import PENDING, Request, Reviews
 from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.versions import Version, read_version
-from nacos_core.features.review.edits import Edit
-from nacos_core.features.review.state import PENDING, Request, Reviews
 from nacos_core.results.keys import KeyEdit
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class Start(NamedTuple):
     """The version for which ``kept_edits`` were made."""
 
 
-def find_start(state: "StateMachine", key: Key, later: Later | None) -> Start:
+def find_start(state: StateMachine, key: Key, later: Later | None) -> Start:
     """Return the start of a change. Raise ``ConfigRefused`` if it would drop an outdated content of its request."""
     reviews, present = state[Reviews], state.hub.configs.get(*key)
     version, revision = read_version(present), revision_of(present)

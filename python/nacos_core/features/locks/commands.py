@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 class _OfLocks(Command, frozen=True):
     """A change of locks. Even one that names a lock may delete expired others to make room."""
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("lock"),)
 
 
@@ -27,7 +27,7 @@ class AcquireLock(_OfLocks, frozen=True, tag="lock.acquire"):
     owner: str = ""
     """Who acquires it, for operators."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].acquire(self.key, index, now_ms, self.held_ms, self.owner)
 
 
@@ -41,14 +41,14 @@ class ReleaseLock(_OfLocks, frozen=True, tag="lock.release"):
     """Release it only if this is its fencing token; 0: regardless of its owner. The first release ignores it."""
     kind: str = MUTEX
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].release(self.key, now_ms, self.token, self.kind)
 
     def describe(self) -> tuple[str, str] | None:
         """Record only the releases of administrators, which have no token."""
         return None if self.token else (f"lock {self.key}", "" if self.kind == MUTEX else self.kind)
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of(state[Locks].holder(self.key, now_ms, self.kind))
 
 
@@ -59,7 +59,7 @@ class ExpireLocks(_OfLocks, frozen=True, tag="lock.expire"):
 
     count_max: int
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].expire(now_ms, self.count_max)
 
 
@@ -80,7 +80,7 @@ class ClaimLock(ClaimantCommand, frozen=True, tag="lock.claim"):
     is_retry: bool = False
     request_id: str = ""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         verdict = state[Locks].claim(
             self.name,
             self.claimant,
@@ -102,7 +102,7 @@ class RenewLock(ClaimantCommand, frozen=True, tag="lock.renew"):
     held_ms: int
     token: int = 0
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].renew(self.name, self.claimant, now_ms, self.held_ms, self.token).encode()
 
 
@@ -114,7 +114,7 @@ class UnclaimLock(ClaimantCommand, frozen=True, tag="lock.unclaim"):
     token: int = 0
     request_id: str = ""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].unclaim(self.name, self.claimant, now_ms, self.token, self.request_id).encode()
 
 
@@ -123,7 +123,7 @@ class CancelWait(ClaimantCommand, frozen=True, tag="lock.cancel"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].cancel(self.name, self.claimant, now_ms).encode()
 
 
@@ -135,7 +135,7 @@ class DisconnectLocks(_OfLocks, frozen=True, tag="lock.disconnect"):
     grace_ms: int
     count_max: int
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].disconnect(self.links, now_ms, self.grace_ms, self.count_max)
 
 
@@ -145,7 +145,7 @@ class ProlongLocks(_OfLocks, frozen=True, tag="lock.prolong"):
     need = "nothing"
     grace_ms: int
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Locks].prolong(now_ms + self.grace_ms)
 
 

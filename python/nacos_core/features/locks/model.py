@@ -100,7 +100,7 @@ class LockResult(msgspec.Struct, frozen=True, array_like=True):
         return msgspec.json.encode(self).decode()
 
     @staticmethod
-    def decode(outcome: object) -> "LockResult":
+    def decode(outcome: object) -> LockResult:
         """Read the outcome of a command."""
         assert isinstance(outcome, str), "the commands of claimants return an encoded verdict"
         return msgspec.json.decode(outcome, type=LockResult)

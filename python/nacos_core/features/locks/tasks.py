@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -16,10 +16,8 @@ from nacos_core.features.locks.rules import LOCK_MS_MAX
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Complete, Propose, Proposer, Result
+from nacos_core.server.feature import Host
 from nacos_core.system.clock import WallClock
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
 
 LOCKS_EXPIRED_COUNT: Final = 1000
 """Locks and waiters that one command removes, so that it does not block a node."""
@@ -62,7 +60,7 @@ class Outages:
     ``ProlongLocks`` before them: the first command that meets an expired lock would delete it.
     """
 
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         self._raft, self._propose = host.raft, host.proposer.propose
         self._locks = host.context.state[Locks]
         self._clock = host.context.log_clock
@@ -147,7 +145,7 @@ class Claimants:
     claim that was applied after its connection had ended, and repeats a command that was lost.
     """
 
-    def __init__(self, host: "Host", writes: Proposer) -> None:
+    def __init__(self, host: Host, writes: Proposer) -> None:
         self._host = host
         self._writes = writes
         self._context = host.context

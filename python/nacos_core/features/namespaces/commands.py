@@ -19,13 +19,13 @@ class _OfNamespace(Command, frozen=True):
 
     namespace: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey(NAMESPACE, self.namespace),)
 
     def describe(self) -> tuple[str, str]:
         return f"namespace {self.namespace}", getattr(self, "name", "")
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         known = state[Namespaces].get(self.namespace)
         return None if known is None else md5(msgspec.json.encode((known.name, known.description)))
 
@@ -36,7 +36,7 @@ class CreateNamespace(_OfNamespace, frozen=True, tag="namespace.create"):
     name: str
     description: str | None = None
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Namespaces].create(Namespace(self.namespace, self.name, self.description))
 
 
@@ -46,7 +46,7 @@ class UpdateNamespace(_OfNamespace, frozen=True, tag="namespace.update"):
     name: str
     description: str | None = None
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Namespaces].update(Namespace(self.namespace, self.name, self.description))
 
 
@@ -55,11 +55,11 @@ class RemoveNamespace(_OfNamespace, frozen=True, tag="namespace.remove"):
 
     need = "nothing"
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         """Return the namespace, and its requests for review, which are deleted with it."""
         return *super().parts(state), ResourceKey("request", self.namespace)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Namespaces].remove(self.namespace)
 
 

@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-Pairs: TypeAlias = dict[str, str]
+type Pairs = dict[str, str]
 
 
 class Selector(msgspec.Struct, frozen=True, omit_defaults=True):

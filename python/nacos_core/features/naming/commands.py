@@ -34,7 +34,7 @@ class _OfService(Command, frozen=True):
     group: str
     service: str
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("service", self.namespace, self.group, self.service),)
 
     @property
@@ -60,7 +60,7 @@ class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
 
     need = "reserve"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
             state.hub.naming.apply_persistent(True, *self._key, self.instance, now_ms, index=index)
         return None
@@ -71,7 +71,7 @@ class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
 
     need = "nothing"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
             state.hub.naming.apply_persistent(False, *self._key, self.instance, now_ms, index=index)
         return None
@@ -84,10 +84,10 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
 
     change: bytes
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return super().growth(state) if may_add_data(self.change) else Growth()
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
             change_metadata(state, self._key, self.change, index, now_ms)
         return None
@@ -95,7 +95,7 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
     def describe(self) -> tuple[str, str]:
         return self._resource, describe_change(self.change)
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         naming, key = state.hub.naming, self._key
         detail = naming.service_detail(*key)
         return None if detail is None else md5(_PASSWORD.sub(b"", detail) + naming.all_instances(*key))
@@ -110,10 +110,10 @@ class SetSwitch(Command, frozen=True, tag="switch.set"):
     value: str
     """The value as text, as in requests."""
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("switch", name=self.entry),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
             state[ClusterSwitches].set(self.entry, self.value)
         return None
@@ -121,7 +121,7 @@ class SetSwitch(Command, frozen=True, tag="switch.set"):
     def describe(self) -> tuple[str, str]:
         return f"switch {self.entry}", self.value
 
-    def digest(self, state: "StateMachine", now_ms: int) -> str | None:
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
         return digest_of(state[ClusterSwitches].current)
 
 
@@ -133,7 +133,7 @@ COMMANDS: Final = (
 )
 
 
-def change_metadata(state: "StateMachine", service: Key, change: bytes, index: int, now_ms: int) -> None:
+def change_metadata(state: StateMachine, service: Key, change: bytes, index: int, now_ms: int) -> None:
     """Apply a change with the limit that held at its place in the log: a refusal must stay a refusal."""
     state.hub.naming.set_wide_overlays(rules_of(state).takes_wide_input)
     state.hub.naming.change_metadata(*service, change, now_ms, index=index)

@@ -159,10 +159,10 @@ class NoteConditions(Command, frozen=True, tag="services.note"):
     changes: list[tuple[Key, Condition, Condition]]
     """Each service with its old and its new condition."""
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("condition"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         for key, old, new in self.changes:
             if state[Conditions].get(key) == old:
                 state[Conditions].put(key, new, now_ms)
@@ -177,10 +177,10 @@ class DismissService(Command, frozen=True, tag="service.dismiss"):
     key: Key
     until_ms: int
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("condition"),)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Conditions].put(self.key, Condition(counted_ms=self.until_ms, dismissed_ms=self.until_ms + 1), now_ms)
         return None
 

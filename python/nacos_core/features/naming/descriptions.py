@@ -58,7 +58,7 @@ def _join(items: Iterable[str]) -> str:
     return "[" + ",".join(listed[:_LISTED_COUNT_MAX]) + (f" and {rest_count} more]" if rest_count > 0 else "]")
 
 
-def _address(instance: "n.InstanceName | _Instance") -> str:
+def _address(instance: n.InstanceName | _Instance) -> str:
     return f"{instance.ip}:{instance.port}"
 
 

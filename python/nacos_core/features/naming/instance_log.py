@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from nacos_core.common.names import Key
 from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_store.records import InstanceItems
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.records import InstanceItems
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.naming.changes import (
     InstanceName,
     MergeMetadata,
@@ -66,7 +66,7 @@ class InstanceEdit(msgspec.Struct, frozen=True, array_like=True):
     registration: Instance | None = None
     """The persistent instance that was removed, or registered again."""
 
-    def is_outdated(self, naming: "Naming", service: Key) -> bool:
+    def is_outdated(self, naming: Naming, service: Key) -> bool:
         """Return whether the instance has changed since."""
         if self.registration is not None:
             now = _find_persistent(naming, service, self.registration)
@@ -86,7 +86,7 @@ class _ByOperator(Command, frozen=True):
     message: str
 
     @contextmanager
-    def _acting(self, state: "StateMachine") -> Iterator[None]:
+    def _acting(self, state: StateMachine) -> Iterator[None]:
         """Let the history of instances name the user."""
         state.hub.history.set_operator(self.user or "")
         try:
@@ -94,7 +94,7 @@ class _ByOperator(Command, frozen=True):
         finally:
             state.hub.history.set_operator(None)
 
-    def _record(self, state: "StateMachine", service: Key, edits: list[InstanceEdit], is_complete: bool = True) -> int:
+    def _record(self, state: StateMachine, service: Key, edits: list[InstanceEdit], is_complete: bool = True) -> int:
         store = state[ChangeStore]
         store.describe("instance", self.user, self.message)
         store.note(instances=InstanceItems(service, encode(edits), is_complete))
@@ -106,7 +106,7 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
 
     changes: list[ChangeMetadata | DeregisterPersistent]
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return self.changes
 
     def unwrap(self) -> Command:
@@ -118,7 +118,7 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
         described = [each.describe() for each in self.changes]
         return described[0][0], "; ".join(detail for _, detail in described)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         naming, first = state.hub.naming, self.changes[0]
         service = first.namespace, first.group, first.service
         with refuse_invalid():
@@ -147,10 +147,10 @@ class NoteRemoval(_ByOperator, frozen=True, tag="instances.note"):
     service: Key
     name: InstanceName
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return ()
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         edit = InstanceEdit(self.name, _read_overrides(state.hub.naming, self.service, self.name), None)
         return self._record(state, self.service, [edit])
 
@@ -164,14 +164,14 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
     service: Key
     edits: list[InstanceEdit]
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("service", *self.service),)
 
-    def find_outdated(self, naming: "Naming") -> Iterator[str]:
+    def find_outdated(self, naming: Naming) -> Iterator[str]:
         """Yield the addresses of the instances that have changed since."""
         return (f"{it.name.ip}:{it.name.port}" for it in self.edits if it.is_outdated(naming, self.service))
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         naming = state.hub.naming
         if address := next(self.find_outdated(naming), None):
             raise CommandRefused(f"the instance {address} has changed since")
@@ -182,7 +182,7 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
         state[ChangeStore].note(undoes=f"instance-{self.undoes}")
         return self._record(state, self.service, edits)
 
-    def _restore(self, state: "StateMachine", edit: InstanceEdit, index: int, now_ms: int) -> None:
+    def _restore(self, state: StateMachine, edit: InstanceEdit, index: int, now_ms: int) -> None:
         if (old := edit.before) is not None:  # first, so that no client gets an instance that was disabled
             fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
             unset = [name for name in fields if getattr(old, name) is None]
@@ -197,7 +197,7 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
 
 
 def _find_targets(
-    naming: "Naming", service: Key, change: ChangeMetadata | DeregisterPersistent
+    naming: Naming, service: Key, change: ChangeMetadata | DeregisterPersistent
 ) -> list[tuple[InstanceName, Instance | None]]:
     """Return the instances that a command names, each with the registration that it removes."""
     if isinstance(change, ChangeMetadata):
@@ -208,11 +208,11 @@ def _find_targets(
     return [] if found is None else [(InstanceName(found.ip, found.port, found.cluster), found)]
 
 
-def _read_overrides(naming: "Naming", service: Key, name: InstanceName) -> Overrides:
+def _read_overrides(naming: Naming, service: Key, name: InstanceName) -> Overrides:
     return Overrides(*naming.overrides(service, (name.ip, name.port, name.cluster_name)))
 
 
-def _find_persistent(naming: "Naming", service: Key, address: Instance | _Address) -> Instance | None:
+def _find_persistent(naming: Naming, service: Key, address: Instance | _Address) -> Instance | None:
     registered = _read_instances(naming.registered_instances(service, address.ip.strip(), address.port))
     return next((each for each in registered if not each.ephemeral), None)
 

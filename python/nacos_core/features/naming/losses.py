@@ -2,7 +2,7 @@
 
 from collections import defaultdict, deque
 from collections.abc import Iterable
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.results.naming import Event
 
@@ -15,7 +15,7 @@ FLAPPING_COUNT: Final = 3
 _TOGETHER_MS: Final = 2000
 """Instances that arrive within this time have started together, so neither replaces the other."""
 
-_Place: TypeAlias = tuple[str, int, str]
+type _Place = tuple[str, int, str]
 
 
 class Losses:

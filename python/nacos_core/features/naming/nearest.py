@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_store.records import InstanceItems
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.records import InstanceItems
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, encode
 
@@ -29,7 +29,7 @@ class Minimums:
 
     saved_type = SavedMinimums
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.current: dict[Key, int] = {}
 
@@ -55,13 +55,13 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
     minimum: int | None
     user: str | None = None
 
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("service", *self.key),)
 
-    def growth(self, state: "StateMachine") -> Growth:
+    def growth(self, state: StateMachine) -> Growth:
         return Growth() if self.key in state[Minimums].current else super().growth(state)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if rules_of(state).lists_minimums and state[Minimums].current.get(self.key) != self.minimum:
             store, (namespace, group, name) = state[ChangeStore], self.key
             store.describe("instance", self.user, f"nearest first: {self.describe()[1]}")

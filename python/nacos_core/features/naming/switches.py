@@ -185,7 +185,7 @@ class ClusterSwitches:
 
     saved_type = SavedSwitches
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.current = Switches()
 

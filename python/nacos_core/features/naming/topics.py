@@ -11,7 +11,7 @@ from nacos_core.results.naming import CallerKind, UncheckedInstance
 
 Activity: TypeAlias = tuple[Key, int, dict[str, int]]
 """A service, the time of its last event, and the time of its last departure for each reason."""
-NeighbourRow: TypeAlias = tuple[tuple[CallerKind, str, str, str], int, int]
+type NeighbourRow = tuple[tuple[CallerKind, str, str, str], int, int]
 """Kind, namespace, group and name; connections that are subscribed now; the time of the last sighting."""
 
 

@@ -8,8 +8,8 @@ import msgspec
 
 from nacos_core.domain.values.rules import check_name, check_size
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.change_store.records import ValueItem
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.records import ValueItem
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.values.state import Value, ValueRevision, Values, reference_of
 
 VALUES_COUNT_MAX: Final = 10_000

@@ -44,7 +44,7 @@ class Filler:
         new, old = self.changed.get(reference), self._values.get(reference)
         return new is not None and (new.is_secret or old is None or old.current.text != new.current.text)
 
-    def find_texts(self, key: Key, template: "Template") -> dict[tuple[str, str], tuple[str, bool]]:
+    def find_texts(self, key: Key, template: Template) -> dict[tuple[str, str], tuple[str, bool]]:
         """Return the values of a template as the core takes them. Raise ``CommandRefused`` if some are missing."""
         texts: dict[tuple[str, str], tuple[str, bool]] = {}
         missing = []
@@ -89,7 +89,7 @@ class Filler:
         return f"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
 
 
-def parse(key: Key, content: bytes, type: str) -> "Template":
+def parse(key: Key, content: bytes, type: str) -> Template:
     """Return a template with the places of its references. Raise ``CommandRefused`` if it is none."""
     from nacos_core._core import Template  # commands load this module without the core
 

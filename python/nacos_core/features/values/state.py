@@ -2,15 +2,15 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import copy
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from nacos_core.old_data.rules import rules_at
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.versions import VersionState
 
 VERSIONS_COUNT_MAX: Final = 100
 """Versions of one value, the current one included. Masking searches for each text of a secret."""
@@ -77,10 +77,10 @@ class Value(msgspec.Struct, frozen=True, array_like=True):
         return next((each for each in self.versions if each.revision == revision), None)
 
 
-Observer: TypeAlias = Callable[[Value, Mapping[str, int]], None]
+type Observer = Callable[[Value, Mapping[str, int]], None]
 """Gets a changed value, and the number of templates that the change has filled in, by namespace."""
 
-Schedule: TypeAlias = "Callable[[], list[tuple[str, Command]]]"
+type Schedule = Callable[[], list[tuple[str, Command]]]
 """Returns waiting commands, each with a name for messages."""
 
 
@@ -97,7 +97,7 @@ class Values:
 
     saved_type = SavedValues
 
-    def __init__(self, versions: "VersionState | None" = None) -> None:
+    def __init__(self, versions: VersionState | None = None) -> None:
         self._versions = versions
         self._present: dict[str, Value] = {}
         self._removed: dict[str, Value] = {}
@@ -122,7 +122,7 @@ class Values:
         """Register writes that will be applied without further checks. Changes of values must suit their templates."""
         self._schedules.append(schedule)
 
-    def list_scheduled(self) -> "list[tuple[str, Command]]":
+    def list_scheduled(self) -> list[tuple[str, Command]]:
         """Return those writes."""
         return [each for schedule in self._schedules for each in schedule()]
 
@@ -175,7 +175,7 @@ class Values:
             self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
         self._secret_texts = {}
 
-    def copy_with(self, values: list[Value]) -> "Values":
+    def copy_with(self, values: list[Value]) -> Values:
         """Return a copy that has these changed values."""
         other = copy(self)
         other._present, other._removed, other._former = dict(self._present), dict(self._removed), dict(self._former)

@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
 from nacos_core.features.webhooks.answers import NotDelivered

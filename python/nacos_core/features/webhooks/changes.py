@@ -15,14 +15,14 @@ DIFFERENCE_CHARACTERS_MAX: Final = 8192
 _OPERATIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
 
 
-def is_announced(change: "HistoryEvent") -> bool:
+def is_announced(change: HistoryEvent) -> bool:
     """Return whether targets get an event. The releases of a rollout are one: that of its first configuration."""
     if change.gray is None or change.gray[2] != STEP:
         return True
     return change.gray[3].partition(" ")[2] == f"{change.group}/{change.data_id}"
 
 
-def describe(change: "HistoryEvent") -> ConfigEvent:
+def describe(change: HistoryEvent) -> ConfigEvent:
     """Return the event without keys and difference. It has no md5, which would help to guess a secret."""
     operation, author = _OPERATIONS[change.operation], change.source_user or ""
     gray_name = "" if change.gray is None else change.gray[0]
@@ -43,7 +43,7 @@ def describe(change: "HistoryEvent") -> ConfigEvent:
     return ConfigEvent("config.changed", change.stamped_ms, change.namespace, summary, details)
 
 
-def compare(change: "HistoryEvent", known: Collection[str] = (), find: Finder | None = None) -> str:
+def compare(change: HistoryEvent, known: Collection[str] = (), find: Finder | None = None) -> str:
     """Return the difference with its secrets hidden; empty for large contents. This can take a second."""
     old, new = None if change.operation == "I" else change.config, change.updated
     if any(each is not None and len(each.content) > COMPARED_BYTES_MAX for each in (old, new)):
@@ -55,5 +55,5 @@ def compare(change: "HistoryEvent", known: Collection[str] = (), find: Finder | 
     return text if len(text) <= DIFFERENCE_CHARACTERS_MAX else text[:DIFFERENCE_CHARACTERS_MAX] + "…"
 
 
-def _text(config: "ConfigView | None") -> str:
+def _text(config: ConfigView | None) -> str:
     return "" if config is None else config.content.decode(errors="replace")

@@ -20,7 +20,7 @@ TARGETS_COUNT_MAX: Final = 32
 
 
 class _OfWebhooks(Command, frozen=True):
-    def parts(self, state: "StateMachine") -> Parts:
+    def parts(self, state: StateMachine) -> Parts:
         return (ResourceKey("webhook"),)
 
 
@@ -42,7 +42,7 @@ class _OfTarget(_OfWebhooks, frozen=True):
 class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
     """Add a target."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         webhooks = state[Webhooks]
         if self.target.name in webhooks.targets:
             raise CommandRefused(f"there already is a webhook {self.target.name}: change it, or choose another name")
@@ -58,7 +58,7 @@ class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
 
     need = "reserve"
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         old = state[Webhooks].targets.get(self.target.name)
         if old is None:
             raise CommandRefused(f"there is no webhook {self.target.name}")
@@ -76,7 +76,7 @@ class RemoveTarget(_OfWebhooks, frozen=True, tag="webhook.remove"):
 
     name: str
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         return state[Webhooks].remove(self.name)
 
     def describe(self) -> tuple[str, str]:
@@ -91,7 +91,7 @@ class Advance(_OfWebhooks, frozen=True, tag="webhook.advance"):
     name: str
     progress: Progress
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Webhooks].advance(self.name, self.progress)
         return None
 
@@ -103,7 +103,7 @@ class Announce(_OfWebhooks, frozen=True, tag="webhook.announce"):
 
     event: Event
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         state[Webhooks].announce(self.event)
         return None
 
@@ -120,7 +120,7 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
     reasons: tuple[str, ...] = ()
     """Why the instances of each service in ``down`` have gone."""
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         webhooks = state[Webhooks]
         known = webhooks.down_services
         for key in self.forgotten:

@@ -5,12 +5,11 @@ position, so only the memory of this member knows which alarms have passed. The 
 """
 
 from collections.abc import Iterable
-from typing import TypeAlias
 
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
 
-Batch: TypeAlias = dict[int, Event]
+type Batch = dict[int, Event]
 """The events of one request, by their numbers."""
 
 

@@ -19,7 +19,7 @@ LINK_CHARACTERS_MAX: Final = 500
 """A longer link would take the place of the message in a chat."""
 
 
-def find_link(settings: "Settings", state: "StateMachine", events: Sequence[Event]) -> str:
+def find_link(settings: Settings, state: StateMachine, events: Sequence[Event]) -> str:
     """Return the link of a message; empty without ``--console-url``. Different subjects lead to the list of changes."""
     if not (settings.console and settings.console_url):
         return ""
@@ -31,7 +31,7 @@ def find_link(settings: "Settings", state: "StateMachine", events: Sequence[Even
     return start + page
 
 
-def _find_page(state: "StateMachine", event: Event) -> str:
+def _find_page(state: StateMachine, event: Event) -> str:
     details, namespace = event.details, event.namespace
     match event.type.partition(".")[0], details:
         case "config", {"historyId": id}:
@@ -56,7 +56,7 @@ def _find_page(state: "StateMachine", event: Event) -> str:
     return "changes?" + urlencode({"namespace": namespace or "*"})
 
 
-def _list_versions(state: "StateMachine", key: Key, release: str) -> Iterator[tuple[int, str]]:
+def _list_versions(state: StateMachine, key: Key, release: str) -> Iterator[tuple[int, str]]:
     """Yield time and id of the changes that gave the clients of a version another content: also those of its values."""
     configs = state.hub.configs
     for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:

@@ -4,17 +4,14 @@ Changes of configurations are not queued here: each target has a position in the
 """
 
 from collections import deque
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from collections.abc import Callable, Mapping
+from typing import Final, Literal, TypeAlias
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.features.values.state import Value
 from nacos_core.features.webhooks.events import Event, describe_value
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 QUEUE_COUNT_MAX: Final = 10_000
 """Events that may wait for a target, and as many changes of configurations. Beyond that, the oldest are dropped."""

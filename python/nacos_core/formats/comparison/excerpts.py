@@ -42,7 +42,7 @@ def _find_changes(old: list[str], new: list[str]) -> list[tuple[range, range]]:
     return changes
 
 
-def _count_common(one: "list[str] | str", other: "list[str] | str") -> int:
+def _count_common(one: list[str] | str, other: list[str] | str) -> int:
     pairs = enumerate(zip(one, other, strict=False))
     return next((number for number, (a, b) in pairs if a != b), min(len(one), len(other)))
 

@@ -86,16 +86,16 @@ class KeyedContent:
             return Uncertain(f"{key} is no key, but a section with keys such as {inner[0]}")
         return Uncertain(f"there is no key {key}{guess_of(key[:200], names[:1000])}")
 
-    def list_changed(self, earlier: "KeyedContent") -> list[str]:
+    def list_changed(self, earlier: KeyedContent) -> list[str]:
         """Return the keys that were set, added or removed since an earlier version. The names are not masked."""
         return [key for key in self.settings | earlier.settings if self.differs(earlier, key)]
 
-    def differs(self, other: "KeyedContent", key: str) -> bool:
+    def differs(self, other: KeyedContent, key: str) -> bool:
         """Return whether applications read a key in another way here than in another content."""
         own, others = self.settings.get(key), other.settings.get(key)
         return (own and own.values) != (others and others.values)
 
-    def describe_change(self, earlier: "KeyedContent", key: str, *, reveals: bool = False) -> KeyChange:
+    def describe_change(self, earlier: KeyedContent, key: str, *, reveals: bool = False) -> KeyChange:
         """Return a key with its values in an earlier version and in this one."""
         old, new = earlier.settings.get(key), self.settings.get(key)
         before = None if old is None else earlier.describe(old, reveals=reveals)
@@ -107,7 +107,7 @@ class KeyedContent:
         masked_names = (each.key for each in (after, before) if each is not None and each.key != key)
         return KeyChange(next(masked_names, key), before, after)
 
-    def _may_be_password(self, own: ConfigKey, other: "KeyedContent") -> bool:
+    def _may_be_password(self, own: ConfigKey, other: KeyedContent) -> bool:
         """Return whether a key that another version lacks may be one of its passwords, after a typo."""
         return self.format == "properties" and not own.value.strip("=") and len(self.secrets) < len(other.secrets)
 

@@ -43,7 +43,7 @@ class EnvOutline(Outline[_Variable]):
         self._variables = [self._locate(each) for each in scan_assignments(self.readable, takes_bare_names=True)]
         yield self._variables
 
-    def _locate(self, found: "Assignment") -> _Variable:
+    def _locate(self, found: Assignment) -> _Variable:
         head = _head.match(self.readable, found.start)
         if head is None or found.name != head["name"].strip("'"):
             raise Uncertain("one of its names has an unusual spelling")

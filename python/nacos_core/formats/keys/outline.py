@@ -33,7 +33,7 @@ class Single(NamedTuple):
 Value: TypeAlias = Single | list["Value"] | dict[str, "Value"]
 """A mapping stands only within a list, or is empty."""
 Span: TypeAlias = tuple[int, int]
-Reveal: TypeAlias = Callable[[Single, Span | None], Single]
+type Reveal = Callable[[Single, Span | None], Single]
 """Returns a single value as people get it. The span is the place that spells it alone, if there is one."""
 
 

@@ -74,7 +74,7 @@ class _Layout(NamedTuple):
             return ""
         return ", " if self.indent is None else ","
 
-    def deepen(self) -> "_Layout":
+    def deepen(self) -> _Layout:
         return self if self.indent is None else self._replace(indent=self.indent + self.step)
 
 

@@ -10,7 +10,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable
 from functools import lru_cache
 from itertools import repeat
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.formats.difference import unified
 from nacos_core.formats.masking.replacements import mask_replacements
@@ -35,7 +35,7 @@ _mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
 _has_extension = re.compile(r"\.(?:ya?ml|properties|json|xml|html?|toml|ini|conf|cfg|env)\Z", re.IGNORECASE).search
 _is_one_word = re.compile(r"(?![{\[<].*[}\]>]\Z)\S++").fullmatch
 
-Finder: TypeAlias = Callable[[str, str, str, Collection[str]], list[Secret]]
+type Finder = Callable[[str, str, str, Collection[str]], list[Secret]]
 
 
 def make_finder(kept_count: int) -> Finder:

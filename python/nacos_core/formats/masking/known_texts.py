@@ -66,7 +66,7 @@ class Reading:
         return start, start + 1
 
     @cached_property
-    def _pieces(self) -> tuple["array[int]", "array[int]", "array[int]"]:
+    def _pieces(self) -> tuple[array[int], array[int], array[int]]:
         """The start of each piece in the text, and its place in the source. Literal and replaced pieces alternate."""
         spend(self._steps_count)
         starts, source_starts, source_ends = array("q", [0]), array("q", [0]), array("q")

@@ -5,7 +5,7 @@ Every format is read with ``Tolerance.ANY``, in linear time, and without expandi
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.formats.masking.bracket_leaves import read_json_leaves, read_toml_leaves
 from nacos_core.formats.masking.effort import spend
@@ -16,7 +16,7 @@ from nacos_core.formats.masking.xml_leaves import read_xml_leaves
 from nacos_core.formats.masking.yaml_leaves import read_yaml_leaves
 from nacos_core.formats.parse_errors import Malformed
 
-_Reader: TypeAlias = Callable[[str, Path], list[Leaf]]
+type _Reader = Callable[[str, Path], list[Leaf]]
 
 _READERS: Final[dict[str, tuple[_Reader, ...]]] = {
     "yaml": (read_yaml_leaves, read_json_leaves),

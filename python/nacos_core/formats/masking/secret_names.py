@@ -121,7 +121,7 @@ class Path(msgspec.Struct, frozen=True, gc=False):
     """A hash of all keys and positions."""
     unnumbered: int = 0
     """The same without the last position."""
-    parent: "Path | None" = None
+    parent: Path | None = None
     """Only ``name``, ``key`` and ``value`` keep their parent, because they form pairs in it."""
     is_name: bool = False
     last_word: str = ""
@@ -131,7 +131,7 @@ class Path(msgspec.Struct, frozen=True, gc=False):
     is_vault: bool = False
     """It is in a section such as ``secrets``, whose role applies at any depth."""
 
-    def child(self, key: str) -> "Path":
+    def child(self, key: str) -> Path:
         """Return the path of a key below this one."""
         path = self
         spend(1 + len(key) // 16)
@@ -139,12 +139,12 @@ class Path(msgspec.Struct, frozen=True, gc=False):
             path = path.item(segment.lstrip("0") or "0") if segment.isdecimal() else path._step(segment)
         return path
 
-    def item(self, position: int | str) -> "Path":
+    def item(self, position: int | str) -> Path:
         """Return the path of an item of this list."""
         spend(3)
         return msgspec.structs.replace(self, identity=hash((self.identity, str(position))), unnumbered=self.identity)
 
-    def _step(self, segment: str) -> "Path":
+    def _step(self, segment: str) -> Path:
         spend(4)
         identity = hash((self.identity, segment))
         holder = msgspec.structs.replace(self, parent=None) if self.parent else self

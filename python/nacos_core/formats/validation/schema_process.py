@@ -49,7 +49,7 @@ class _CheckFailed(Exception):
 
 
 @lru_cache(_SCHEMAS_COUNT)
-def _validator(text: str) -> "jsonschema_rs.Validator":
+def _validator(text: str) -> jsonschema_rs.Validator:
     """Compile a schema. Raise ``_CheckFailed`` if it is invalid."""
     import jsonschema_rs
 
@@ -58,7 +58,7 @@ def _validator(text: str) -> "jsonschema_rs.Validator":
     except (msgspec.DecodeError, RecursionError) as error:
         raise _CheckFailed("schema", f"it is not JSON: {error}") from None
 
-    def compile(mask: str | None) -> "jsonschema_rs.Validator":
+    def compile(mask: str | None) -> jsonschema_rs.Validator:
         # This engine matches in linear time. It does not support patterns with look-around, which are refused.
         patterns = jsonschema_rs.RegexOptions()
         return jsonschema_rs.validator_for(schema, retriever=_fetch_nothing, mask=mask, pattern_options=patterns)
@@ -85,14 +85,14 @@ def _describe(path: Iterable[object], message: str) -> str:
     return _cut(f"at {at}: {message}" if at else message)
 
 
-def _describe_schema_error(error: "jsonschema_rs.ValidationError") -> str:
+def _describe_schema_error(error: jsonschema_rs.ValidationError) -> str:
     import jsonschema_rs
 
     is_pattern = isinstance(error.kind, jsonschema_rs.ValidationErrorKind.Format) and error.kind.format == "regex"
     return _describe(error.instance_path, error.message) + (_PATTERN_HINT if is_pattern else "")
 
 
-def _describe_violation(error: "jsonschema_rs.ValidationError", schema: str, content: bytes) -> str:
+def _describe_violation(error: jsonschema_rs.ValidationError, schema: str, content: bytes) -> str:
     """Withhold names that the schema lacks: without its space, ``{password:secret}`` is a name."""
     from jsonschema_rs import ValidationErrorKind as Kind
 
@@ -245,7 +245,7 @@ def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]
 
 
 def _validate(
-    documents: Iterable[Any], validator: "jsonschema_rs.Validator", schema: str, content: bytes, mask: str
+    documents: Iterable[Any], validator: jsonschema_rs.Validator, schema: str, content: bytes, mask: str
 ) -> None:
     """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
     import jsonschema_rs

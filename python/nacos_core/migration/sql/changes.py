@@ -1,7 +1,7 @@
 """Statements that change rows: INSERT, REPLACE, UPDATE, DELETE and COPY. Each function starts after the table."""
 
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from nacos_core.migration.sql.session import Scope, Session
 from nacos_core.migration.sql.syntax import (
@@ -20,7 +20,7 @@ from nacos_core.migration.sql.tables import Fields, Table
 from nacos_core.migration.sql.tokens import Token, Tokens, read_copied
 from nacos_core.migration.sql.values import NotUnderstood, Unknown, Value
 
-Assignments: TypeAlias = list[tuple[str, Expression]]
+type Assignments = list[tuple[str, Expression]]
 
 
 class _OnConflict(NamedTuple):

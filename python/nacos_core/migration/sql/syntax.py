@@ -1,7 +1,7 @@
 """Parses expressions and simple queries. A part that cannot be parsed becomes an ``Unknown`` value."""
 
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 from nacos_core.migration.sql.statements import MYSQL, POSTGRESQL
 from nacos_core.migration.sql.tokens import Tokens
@@ -30,26 +30,26 @@ class Call:
     """A function or an operator with its arguments."""
 
     name: str
-    arguments: "list[Expression]"
+    arguments: list[Expression]
 
 
 @dataclass(slots=True)
 class Query:
     """A SELECT from at most one table."""
 
-    items: "list[tuple[str, Expression]]" = field(default_factory=list)
+    items: list[tuple[str, Expression]] = field(default_factory=list)
     """Names and values of the columns. Empty for ``*``."""
-    source: "list[str] | Query | None" = None
+    source: list[str] | Query | None = None
     alias: str = ""
-    where: "Expression" = 1
+    where: Expression = 1
     limit: int | None = None
     into: list[str] = field(default_factory=list)
     """Variables that get the result."""
-    rest: "Query | None" = None
+    rest: Query | None = None
     """The query after UNION ALL."""
 
 
-Expression: TypeAlias = Value | Column | Variable | Call | Query
+type Expression = Value | Column | Variable | Call | Query
 
 INSERTED: Final = "excluded"
 """Qualifier of the row that an INSERT could not add."""

@@ -5,16 +5,14 @@ Only Java clients respond, over their connection for configurations (protocol/gr
 
 import logging
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
 
+from nacos_core._core import Hub, PushAcknowledged
 from nacos_core.common.decoding import DECODING_ERRORS
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub, PushAcknowledged
-    from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.observations import Row
 
 CLIENT_TELLS_SECONDS: Final = 0.7
 """Timeout for queries to clients. It is shorter than the timeout between members, which forward such queries."""
@@ -52,12 +50,12 @@ class ClientConfigQueries:
         process_events: called after queries were queued, to send them.
     """
 
-    def __init__(self, hub: "Hub", process_events: Callable[[], None]) -> None:
+    def __init__(self, hub: Hub, process_events: Callable[[], None]) -> None:
         self._hub = hub
         self._process_events = process_events
         self._waiting: dict[tuple[int, int], trio.MemorySendChannel[bytes]] = {}
 
-    async def ask(self, ip: str, keys: Sequence[str]) -> "list[Row]":
+    async def ask(self, ip: str, keys: Sequence[str]) -> list[Row]:
         """Query the clients at an IP address. Return pairs of a client's own id and its data as JSON.
 
         Clients that do not respond in time are omitted.
@@ -87,7 +85,7 @@ class ClientConfigQueries:
                 self._waiting.pop(each, None)
         return rows
 
-    def acknowledged(self, event: "PushAcknowledged") -> None:
+    def acknowledged(self, event: PushAcknowledged) -> None:
         """Record the response of a client."""
         responses = self._waiting.pop((event.connection, event.request_id), None)
         if responses is not None:
@@ -107,7 +105,7 @@ class ClientConfigQueries:
         return found[:CLIENT_ASKED_COUNT_MAX]
 
 
-def _rows(response: bytes) -> "list[Row]":
+def _rows(response: bytes) -> list[Row]:
     """Decode a response. Log and ignore an invalid one."""
     try:
         return list((_read_response(response).metrics or {}).items())

@@ -1,23 +1,20 @@
 """Queries which versions of configurations the clients of this node have."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 import msgspec
 import trio
 
+from nacos_core._core import Hub
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.client_topics import ListenerCount
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.server.push.long_poll import LongPolls
+from nacos_core.server.push.long_poll import LongPolls
 
 _SCAN_COUNT = 200
 """Configurations scanned before other tasks run."""
 
 
-def list_listeners(hub: "Hub", polls: "LongPolls", key: Key, rule: tuple[str, str] | None) -> msgspec.Raw:
+def list_listeners(hub: Hub, polls: LongPolls, key: Key, rule: tuple[str, str] | None) -> msgspec.Raw:
     """Return the listeners of a configuration as a JSON list.
 
     Args:
@@ -29,7 +26,7 @@ def list_listeners(hub: "Hub", polls: "LongPolls", key: Key, rule: tuple[str, st
 
 
 async def count_listeners(
-    hub: "Hub", polls: "LongPolls", namespace: str, remind: Callable[[Key], None]
+    hub: Hub, polls: LongPolls, namespace: str, remind: Callable[[Key], None]
 ) -> list[ListenerCount]:
     """Return all configurations of a namespace with listeners, or of all if it is empty.
 
@@ -57,7 +54,7 @@ async def count_listeners(
     ]
 
 
-def _find_behind(hub: "Hub", polls: "LongPolls", key: Key | None = None) -> list[tuple[Key, str, str | None, str]]:
+def _find_behind(hub: Hub, polls: LongPolls, key: Key | None = None) -> list[tuple[Key, str, str | None, str]]:
     """Return the recent outdated polls, except those whose version was published again since."""
     return [
         (config, ip, tag, md5)

@@ -1,15 +1,13 @@
 """Clients of this node and the instances that they registered, in detail. Only their own node knows these facts."""
 
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 import trio
 
+from nacos_core._core import DistroPublisher, Hub
 from nacos_core.common.names import Key
-
-if TYPE_CHECKING:
-    from nacos_core._core import DistroPublisher, Hub
-    from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.observations import Row
 
 _LOCAL_SLOT: Final = 0xFFFF_FFFF
 """Low half of the connection numbers of publishers in the process of the node."""
@@ -35,7 +33,7 @@ class Registration(NamedTuple):
     """A registration of an instance, as any node knows it."""
 
     client_id: str
-    record: "DistroPublisher | None"
+    record: DistroPublisher | None
     """None for persistent instances, which are in the log."""
 
     @property
@@ -46,7 +44,7 @@ class Registration(NamedTuple):
         return self.record.last_beat_ms is not None if self.record.kind == "address" else "@" not in self.client_id
 
 
-def find_registrations(hub: "Hub", service: Key, place: Place) -> list[Registration]:
+def find_registrations(hub: Hub, service: Key, place: Place) -> list[Registration]:
     """Return the registrations of one instance, the oldest first."""
     ids = [client_id for client_id, *rest in hub.naming.publishers(*service) if tuple(rest) == place]
     if not ids:
@@ -56,7 +54,7 @@ def find_registrations(hub: "Hub", service: Key, place: Place) -> list[Registrat
     if any("#" not in client_id and "@" not in client_id for client_id in ids):
         numbers = {client_id: str(connection) for connection, client_id in hub.connections.clients()}
 
-    def is_of(client_id: str, record: "DistroPublisher") -> bool:
+    def is_of(client_id: str, record: DistroPublisher) -> bool:
         address, _, kind = client_id.rpartition("#")
         if record.kind == "address":
             return kind == "true" and record.publisher == address
@@ -72,7 +70,7 @@ def find_registrations(hub: "Hub", service: Key, place: Place) -> list[Registrat
     ]
 
 
-def describe_own_registrations(hub: "Hub", service: Key, place: Place) -> "list[Row]":
+def describe_own_registrations(hub: Hub, service: Key, place: Place) -> list[Row]:
     """Return what only this node knows of its registrations of an instance.
 
     The columns are publisher, client id, time of the last message or beat, 1 if the beats were taken over and none has
@@ -93,7 +91,7 @@ def describe_own_registrations(hub: "Hub", service: Key, place: Place) -> "list[
     return rows
 
 
-async def list_connected(hub: "Hub") -> "list[Row]":
+async def list_connected(hub: Hub) -> list[Row]:
     """Return the clients that are connected to this node.
 
     The columns are client id, ip, port, version, application, time of the last message, and the numbers of instances,
@@ -108,7 +106,7 @@ async def list_connected(hub: "Hub") -> "list[Row]":
     return rows
 
 
-def describe_client(hub: "Hub", client_id: str) -> "list[Row]":
+def describe_client(hub: Hub, client_id: str) -> list[Row]:
     """Return a client, then everything that it registered, subscribes to and listens to. Unknown clients have no rows.
 
     The first row has the columns of ``list_connected``. The others start with their kind: ``published`` (namespace,

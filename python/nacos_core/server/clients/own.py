@@ -1,10 +1,11 @@
 """The clients of this node, such as its subscribers and listeners, for its own endpoints and for other members."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
+from nacos_core._core import Hub
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership import client_topics as topics
 from nacos_core.consensus.membership.observations import Row
@@ -12,13 +13,10 @@ from nacos_core.consensus.membership.topics import JsonAnswer, NoWords, Topic
 from nacos_core.server.clients import delivery
 from nacos_core.server.clients.config_queries import ClientConfigQueries
 from nacos_core.server.clients.details import describe_client, describe_own_registrations, list_connected
+from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.clients.stale import STALE_CLIENTS, find_stale
+from nacos_core.server.push.driver import Pushes
 from nacos_core.server.samples import AddressLoad, Samples
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.server.clients.queries import ClusterQuery
-    from nacos_core.server.push.driver import Pushes
 
 APPLICATION_UNKNOWN: Final = "unknown"
 UDP_CLIENT_END: Final = "#true"
@@ -33,14 +31,14 @@ class OwnClients:
         process_events: called after something was queued for a client, to send it.
     """
 
-    def __init__(self, hub: "Hub", pushes: "Pushes", samples: Samples, process_events: Callable[[], None]) -> None:
+    def __init__(self, hub: Hub, pushes: Pushes, samples: Samples, process_events: Callable[[], None]) -> None:
         self._hub = hub
         self._pushes = pushes
         self._samples = samples
         self._process_events = process_events
         self.held_configs = ClientConfigQueries(hub, process_events)
 
-    def answer_members(self, queries: "ClusterQuery") -> None:
+    def answer_members(self, queries: ClusterQuery) -> None:
         """Answer all topics about clients from now on."""
         hub = self._hub
         queries.answer(HEAVIEST_CLIENTS, lambda _: self._samples.heaviest)

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Awaitable, Callable, Iterable
 from inspect import isawaitable
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 import trio
@@ -12,23 +12,22 @@ from nacos_core import limits
 from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.observations import ClientQuery, ClientQueryResult, Row
 from nacos_core.consensus.membership.topics import Topic
+from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
-    from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.consensus.peers.handshake import Identity
 
-A = TypeVar("A")
 
-Found: TypeAlias = A | msgspec.Raw | None
+type Found[A] = A | msgspec.Raw | None
 """An answer; or its JSON, as the core returns it; or None for no answer."""
 
 _logger = logging.getLogger(__name__)
 
 
 async def ask_each(
-    cluster: "ClusterDriver", node_ids: Iterable[str], request: msgspec.Struct, seconds: float
+    cluster: ClusterDriver, node_ids: Iterable[str], request: msgspec.Struct, seconds: float
 ) -> dict[str, Any]:
     """Send a request to several members at once. Return the responses that arrive within ``seconds``, by member id."""
     responses: dict[str, Any] = {}
@@ -53,7 +52,7 @@ class ClusterQuery:
         others: returns the live members except this node.
     """
 
-    def __init__(self, view: "ClusterView", cluster: "ClusterDriver | None", others: Callable[[], list[str]]) -> None:
+    def __init__(self, view: ClusterView, cluster: ClusterDriver | None, others: Callable[[], list[str]]) -> None:
         self._view = view
         self._cluster = cluster
         self._others = others
@@ -101,7 +100,7 @@ class ClusterQuery:
         results = await ask_each(self._cluster, self._others(), query, limits.OBSERVE_SECONDS)
         return {node_id: results[node_id].rows for node_id in sorted(results)}
 
-    async def _handle_query(self, peer: "Identity", query: ClientQuery) -> ClientQueryResult:
+    async def _handle_query(self, peer: Identity, query: ClientQuery) -> ClientQueryResult:
         for topic in self._finders:
             if topic.question.matches(query):
                 return ClientQueryResult(await self._find_rows(topic, query))

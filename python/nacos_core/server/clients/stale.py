@@ -2,19 +2,17 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 import msgspec
 import trio
 
+from nacos_core._core import Hub
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.results.config import StaleClient
+from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.reconnections import GO_CLIENT, Arrival
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.server.push.driver import Pushes
 
 BEHIND_SECONDS: Final = 8.0
 """A listener is named after this time: after its fourth reminder, and within the promised 10 s."""
@@ -63,7 +61,7 @@ class _Summary(msgspec.Struct, rename="camel"):
     last_updated_time: int
 
 
-def find_stale(hub: "Hub", pushes: "Pushes", namespace: str) -> StaleClients:
+def find_stale(hub: Hub, pushes: Pushes, namespace: str) -> StaleClients:
     """Return the stale clients of a namespace, or of all. This notifies nobody."""
     now, now_ms, clients = trio.current_time(), pushes.now_ms(), list[StaleClient]()
     since_ms = max(0, round((now - BEHIND_SECONDS) * 1000))
@@ -83,7 +81,7 @@ def find_stale(hub: "Hub", pushes: "Pushes", namespace: str) -> StaleClients:
     return StaleClients(clients, is_complete=max(len(stragglers), len(unwoken)) < STALE_COUNT_MAX)
 
 
-def _find_cause(hub: "Hub", key: Key, *, may_read: bool, has_acknowledged: bool) -> str:
+def _find_cause(hub: Hub, key: Key, *, may_read: bool, has_acknowledged: bool) -> str:
     if not may_read:
         return "not-permitted"
     if not has_acknowledged:
@@ -105,13 +103,13 @@ def _explain(arrival: Arrival) -> tuple[str, str]:
     return cause, _TEXTS[cause]
 
 
-def _find_stuck_polls(hub: "Hub", pushes: "Pushes", now: float) -> Iterator[StaleClient]:
+def _find_stuck_polls(hub: Hub, pushes: Pushes, now: float) -> Iterator[StaleClient]:
     for key, ip, tag, md5 in pushes.long_polls.outdated.find_stuck(now, BEHIND_SECONDS):
         if md5 != hub.configs.md5_for_client(*key, client_ip=ip, tag=tag):
             yield StaleClient(ip, "", "", key[0], "config", [key[1:]], "not-loading", _TEXTS["not-loading"])
 
 
-def _summarize(hub: "Hub", client_id: str) -> _Summary | None:
+def _summarize(hub: Hub, client_id: str) -> _Summary | None:
     summary = hub.naming.client_summary(client_id)
     return None if summary is None else msgspec.json.decode(summary, type=_Summary)
 

@@ -1,12 +1,11 @@
 """How much of a node's memory its clients may use, and the log lines and counts of those that wanted more."""
 
 import logging
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
+from nacos_core._core import Hub
 
 _logger = logging.getLogger(__name__)
 
@@ -23,7 +22,7 @@ TOKENS_COUNT_MAX: Final = 100_000
 _LOG_SECONDS: Final = 5.0
 
 
-def set_budgets(hub: "Hub", memory_bytes: int) -> None:
+def set_budgets(hub: Hub, memory_bytes: int) -> None:
     """Derive the budgets from the memory that the process may use."""
     hub.connections.set_budgets(
         output=min(memory_bytes // _OUTPUT_SHARE, _OUTPUT_BYTES_MAX),
@@ -34,12 +33,12 @@ def set_budgets(hub: "Hub", memory_bytes: int) -> None:
     )
 
 
-def count_excesses(hub: "Hub") -> dict[str, int]:
+def count_excesses(hub: Hub) -> dict[str, int]:
     """Return the number of refusals and closed connections of each budget since the start."""
     return {budget: count for budget, count, _ in hub.connections.excesses()}
 
 
-async def log_excesses(hub: "Hub") -> None:
+async def log_excesses(hub: Hub) -> None:
     """Log the last client beyond each budget every few seconds, until cancelled."""
     logged: dict[str, int] = {}
     while True:

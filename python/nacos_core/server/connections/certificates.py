@@ -2,18 +2,16 @@
 
 import logging
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core import limits
+from nacos_core._core import Hub
 from nacos_core.common.text_files import NotText, decode_pem
 from nacos_core.errors import StartError
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.settings import Settings
-    from nacos_core.system.clock import WallClock
+from nacos_core.settings import Settings
+from nacos_core.system.clock import WallClock
 
 TLS_CHECK_SECONDS: Final = 1.0
 """Interval between two looks for changed certificates."""
@@ -29,7 +27,7 @@ _Stamp = tuple[tuple[int, int, int], ...]
 _DAY_SECONDS: Final = 86_400
 
 
-def load_certificates(settings: "Settings", hub: "Hub", wall_clock: "WallClock") -> "Certificates | None":
+def load_certificates(settings: Settings, hub: Hub, wall_clock: WallClock) -> Certificates | None:
     """Load the certificate of the settings, or return None if there is none.
 
     Raises:
@@ -43,7 +41,7 @@ def load_certificates(settings: "Settings", hub: "Hub", wall_clock: "WallClock")
 class Certificates:
     """Certificate and key of this node, and the authorities of client certificates."""
 
-    def __init__(self, settings: "Settings", hub: "Hub", wall_clock: "WallClock") -> None:
+    def __init__(self, settings: Settings, hub: Hub, wall_clock: WallClock) -> None:
         assert settings.tls_cert is not None, "there is a certificate"
         assert settings.tls_key is not None, "settings.check requires both"
         self._hub = hub

@@ -6,13 +6,12 @@ not respond within 5 s, its connection is closed, which removes its registration
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.system.clock import WallClock
+from nacos_core._core import Hub
+from nacos_core.system.clock import WallClock
 
 DETECTION_INTERVAL_SECONDS: Final = 3.0
 DETECTION_IDLE_MS: Final = 20_000
@@ -26,8 +25,8 @@ _logger = logging.getLogger(__name__)
 
 async def run_detection(
     *,
-    hub: "Hub",
-    wall_clock: "WallClock",
+    hub: Hub,
+    wall_clock: WallClock,
     process_events: Callable[[], None],
     on_scan: Callable[[], None] = lambda: None,
 ) -> None:
@@ -46,7 +45,7 @@ async def run_detection(
         process_events()
 
 
-def detect(hub: "Hub", probed: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
+def detect(hub: Hub, probed: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
     """Scan once. ``probed`` has the response deadline of each probed connection. Return it for the next scan."""
     still_probed: dict[int, float] = {}
     for connection in hub.connections.idle(now_ms, DETECTION_IDLE_MS):

@@ -1,26 +1,23 @@
 """Creates the hub of a node: the part of the core that answers clients."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core import _core
 from nacos_core.server.applications import has_open_routes, is_for_applications, is_open, name_routes
+from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.connections.budgets import set_budgets
-from nacos_core.settings import is_loopback
+from nacos_core.server.routes import Routes
+from nacos_core.settings import Settings, is_loopback
 from nacos_core.system.hosts import resolve
 from nacos_core.system.networks import parse_networks
 from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
-
-if TYPE_CHECKING:
-    from nacos_core.server.compatibility import Compatibility
-    from nacos_core.server.routes import Routes
-    from nacos_core.settings import Settings
 
 ABILITIES: Final = {"supportPersistentInstanceByGrpc": True, "fuzzyWatch": True, "lock": True}
 """Features that this server supports. Clients use only these (protocol/grpc.md section 2)."""
 
 
 def make_hub(
-    settings: "Settings", routes: "Routes", compatibility: "Compatibility", digest_key: bytes, *, shows_traffic: bool
+    settings: Settings, routes: Routes, compatibility: Compatibility, digest_key: bytes, *, shows_traffic: bool
 ) -> _core.Hub:
     """Return the hub for these settings, with limits that follow those of the process."""
     open_routes = name_routes(each for each in routes if is_open(settings, each))
@@ -51,5 +48,5 @@ def make_hub(
     return hub
 
 
-def _is_loopback_only(settings: "Settings") -> bool:
+def _is_loopback_only(settings: Settings) -> bool:
     return settings.port is not None and all(is_loopback(each) for _, each in resolve(settings.host))

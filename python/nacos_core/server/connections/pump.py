@@ -5,10 +5,11 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
+from nacos_core.system.clock import WallClock
+from nacos_core.system.supervision import Supervisor
+
 if TYPE_CHECKING:
     from nacos_core._core import Event, Reactor
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.supervision import Supervisor
 
 TURN_BUDGET_US: Final = 1000
 """How long the core may work before other trio tasks run."""
@@ -16,11 +17,11 @@ TURN_BUDGET_US: Final = 1000
 
 async def run_pump(
     *,
-    reactor: "Reactor",
-    wall_clock: "WallClock",
-    dispatch: "Callable[[Sequence[Event]], None]",
+    reactor: Reactor,
+    wall_clock: WallClock,
+    dispatch: Callable[[Sequence[Event]], None],
     process_events: Callable[[], None],
-    supervisor: "Supervisor",
+    supervisor: Supervisor,
     merges_changes: bool = True,
 ) -> None:
     """Run until cancelled. Each turn has a time budget, so that timers and elections are not delayed.

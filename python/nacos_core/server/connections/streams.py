@@ -5,9 +5,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from nacos_core.system.clock import WallClock
+
 if TYPE_CHECKING:
     from nacos_core._core import Event, Hub
-    from nacos_core.system.clock import WallClock
 
 RECEIVE_BYTES = 64 * 1024
 
@@ -18,9 +19,9 @@ class Streams:
     def __init__(
         self,
         *,
-        hub: "Hub",
-        wall_clock: "WallClock",
-        dispatch: "Callable[[Sequence[Event]], None]",
+        hub: Hub,
+        wall_clock: WallClock,
+        dispatch: Callable[[Sequence[Event]], None],
         process_events: Callable[[], None],
     ) -> None:
         self._hub = hub

@@ -3,39 +3,36 @@
 from collections import deque
 from collections.abc import Callable
 from math import inf
-from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
+from typing import Final, Protocol
 
 import trio
 
 from nacos_core import limits
+from nacos_core._core import (
+    Asker,
+    ConnectionReady,
+    FuzzyWatched,
+    Hub,
+    LongPoll,
+    OutdatedPoll,
+    PushAcknowledged,
+    UdpSubscribed,
+)
 from nacos_core.common.names import Key
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.push import fuzzy, retries
 from nacos_core.server.push.fuzzy_driver import FuzzyPushes
-from nacos_core.server.push.long_poll import LongPolls
+from nacos_core.server.push.long_poll import LongPolls, WaitingRequest
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
 from nacos_core.server.push.reminders import Reminders
 from nacos_core.server.push.schedule import SERVICES_AT_ONCE_COUNT, PushSchedule
 from nacos_core.server.push.tracker import PushTracker
 from nacos_core.server.push.udp_pacing import UdpPacing
+from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.push.udp_subscribers import Address, Subscriber, UdpSubscribers
+from nacos_core.system.clock import WallClock
 
-if TYPE_CHECKING:
-    from nacos_core._core import (
-        Asker,
-        ConnectionReady,
-        FuzzyWatched,
-        Hub,
-        LongPoll,
-        OutdatedPoll,
-        PushAcknowledged,
-        UdpSubscribed,
-    )
-    from nacos_core.replication.state_machine import StateMachine
-    from nacos_core.server.push.long_poll import WaitingRequest
-    from nacos_core.server.push.udp_port import UdpPort
-    from nacos_core.system.clock import WallClock
-
-Watcher: TypeAlias = Callable[[], None]
+type Watcher = Callable[[], None]
 
 
 _RETRY_SCAN_SECONDS: Final = 0.25
@@ -78,17 +75,17 @@ class Pushes:
     def __init__(
         self,
         *,
-        hub: "Hub",
-        state_machine: "StateMachine",
-        wall_clock: "WallClock",
+        hub: Hub,
+        state_machine: StateMachine,
+        wall_clock: WallClock,
         merge_seconds: float | None,
-        udp_port: "UdpPort | None",
+        udp_port: UdpPort | None,
         is_serving: Callable[[], bool],
         applied_index: Callable[[], int] = lambda: 0,
         visible_index: Callable[[], int] = lambda: 0,
         is_threaded_member: bool = False,
         is_enabled: Callable[[], bool] = lambda: True,
-        on_broken_poll: "Callable[[WaitingRequest], None]" = lambda request: None,
+        on_broken_poll: Callable[[WaitingRequest], None] = lambda request: None,
     ) -> None:
         self._hub = hub
         self._state_machine = state_machine
@@ -128,7 +125,7 @@ class Pushes:
 
     # --- requests of clients and of the embedding program
 
-    def add_long_poll(self, event: "LongPoll") -> None:
+    def add_long_poll(self, event: LongPoll) -> None:
         """Add a long poll of a 1.x client."""
         kept = self._long_polls.add(
             event.connection,
@@ -144,11 +141,11 @@ class Pushes:
         if not kept:
             self._hub.connections.reply_long_poll(event.connection, event.call, [])
 
-    def note_outdated_poll(self, event: "OutdatedPoll") -> None:
+    def note_outdated_poll(self, event: OutdatedPoll) -> None:
         """Remember a poll that the core has answered at once."""
         self._long_polls.outdated.note(event.keys, event.client_ip, event.tag, trio.current_time())
 
-    def add_udp_subscription(self, event: "UdpSubscribed") -> None:
+    def add_udp_subscription(self, event: UdpSubscribed) -> None:
         """Add the UDP subscription of a 1.x client. A new one gets a push at once.
 
         After a push, these clients discard the response to their next query, even if that goes to another member.
@@ -228,7 +225,7 @@ class Pushes:
         self._observer = observer
         self._hub.connections.delegate_acknowledgements()
 
-    def start_fuzzy_watch(self, event: "FuzzyWatched") -> None:
+    def start_fuzzy_watch(self, event: FuzzyWatched) -> None:
         """Start to send a client the keys that match its pattern."""
         watches = self._service_watches if event.module == fuzzy.SERVICES.module else self._config_watches
         watches.start_list(event, trio.current_time())
@@ -240,7 +237,7 @@ class Pushes:
         self._retry_at = min(self._retry_at, trio.current_time() + seconds)
         self._wake_by(self._retry_at)
 
-    def note_connection(self, event: "ConnectionReady") -> None:
+    def note_connection(self, event: ConnectionReady) -> None:
         """Watch whether the client of a new connection listens again."""
         if self.reconnections.note_connection(event, trio.current_time()):
             self._remind_soon()
@@ -266,7 +263,7 @@ class Pushes:
         self._service_watches.drop_connection(connection)
         self._config_watches.drop_connection(connection)
 
-    def record_response(self, event: "PushAcknowledged") -> None:
+    def record_response(self, event: PushAcknowledged) -> None:
         """Record a response that the core has passed on. Ignore responses to requests that this object did not send."""
         if self._observer is not None:
             self._observer.push_acknowledged(event.connection, event.request_id, succeeded=event.succeeded)
@@ -409,7 +406,7 @@ class Pushes:
         self._retry_at = min(self._retry_at, now + rule.timeout_ms / 1000)
 
     def _answer_long_polls(self, key: Key) -> None:
-        def has_changed(request: "WaitingRequest", md5: str) -> bool:
+        def has_changed(request: WaitingRequest, md5: str) -> bool:
             is_other = self._hub.configs.md5_for_client(*key, client_ip=request.client_ip, tag=request.tag) != md5
             return is_other and self._may_read(request.asker, "config", key)
 
@@ -455,7 +452,7 @@ class Pushes:
             self._push_over_udp(*subscription, trio.current_time())
             self._timer.cancel()
 
-    def _may_read(self, asker: "Asker | None", kind: str, key: Key) -> bool:
+    def _may_read(self, asker: Asker | None, kind: str, key: Key) -> bool:
         """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
         if asker is None or self._hub.access.decide(asker, "r", kind, key) is None:
             return True

@@ -22,16 +22,14 @@ class FuzzyPushes:
         changes: tracks the changes, by key.
     """
 
-    def __init__(
-        self, hub: "Hub", messages: WatchMessages, lists: "PushTracker[str]", changes: "PushTracker[Key]"
-    ) -> None:
+    def __init__(self, hub: Hub, messages: WatchMessages, lists: PushTracker[str], changes: PushTracker[Key]) -> None:
         self._hub = hub
         self._messages = messages
         self._lists = lists
         self._changes = changes
         self._syncs: dict[tuple[int, str], Sync] = {}
 
-    def start_list(self, event: "FuzzyWatched", now: float) -> None:
+    def start_list(self, event: FuzzyWatched, now: float) -> None:
         """Start to send a list. It replaces a list of the same pattern that is not finished."""
         sync = Sync(self._messages, event.pattern, event.keys, is_initial=event.is_initial)
         self._syncs[event.connection, event.pattern] = sync

@@ -20,7 +20,7 @@ class _Reset(msgspec.Struct, omit_defaults=True, rename="camel"):
     """Port as text, because clients expect a string."""
 
 
-def ask_to_reconnect(hub: "Hub", clients: Iterable[tuple[int, str]], address: str, now_ms: int) -> None:
+def ask_to_reconnect(hub: Hub, clients: Iterable[tuple[int, str]], address: str, now_ms: int) -> None:
     """Ask clients to reconnect. Their instances stay listed meanwhile.
 
     Args:

@@ -1,7 +1,7 @@
 """Long polls: listener requests of 1.x clients that wait for a change (protocol/semantics.md section 4.2)."""
 
 from collections.abc import Callable, Iterable
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -13,13 +13,13 @@ from nacos_core.system.deadlines import Deadlines
 LONG_POLLS_COUNT_MAX: Final = 100_000
 
 
-ListenKey: TypeAlias = tuple[str, str, str | None]
+type ListenKey = tuple[str, str, str | None]
 """Data id, group and tenant, as the client sent them: the response must repeat this form."""
 
-KnownKey: TypeAlias = tuple[str, str, str | None, str]
+type KnownKey = tuple[str, str, str | None, str]
 """A ``ListenKey``, and the md5 of the content that the client has."""
 
-HasChanged: TypeAlias = Callable[["WaitingRequest", str], bool]
+type HasChanged = Callable[[WaitingRequest, str], bool]
 """Returns whether the client of a request should get a content other than the one with this md5."""
 
 

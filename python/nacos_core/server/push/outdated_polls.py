@@ -2,7 +2,7 @@
 
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -16,7 +16,7 @@ _VERSIONS_COUNT_MAX: Final = 4
 _TEXT_CHARACTERS_MAX: Final = 256
 _STUCK_SECONDS: Final = 1.0
 
-_Client: TypeAlias = tuple[Key, str, str | None]
+type _Client = tuple[Key, str, str | None]
 """Configuration, IP address and tag. HTTP clients have no id, so those that share these values look the same."""
 
 

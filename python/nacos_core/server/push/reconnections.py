@@ -6,7 +6,7 @@ A silent connection has shown no login, and may read nothing. Its client is aske
 """
 
 from collections import OrderedDict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cache
 from itertools import takewhile
 from math import inf
@@ -18,8 +18,6 @@ from nacos_core.common.names import Key, namespace_of
 from nacos_core.server.push.leaving import BETTER_MEMBER, ask_to_reconnect
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from nacos_core._core import ConnectionReady, Hub
 
 WAKING_KEYS_COUNT_MAX: Final = 1000
@@ -99,7 +97,7 @@ class _Change(NamedTuple):
 class Reconnections:
     """The connections of a node whose clients may have listeners or subscriptions that the node does not know."""
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self._unjudged: dict[int, Arrival] = {}
         self._doubtful: OrderedDict[int, Arrival] = OrderedDict()
@@ -114,7 +112,7 @@ class Reconnections:
         self._resets: OrderedDict[tuple[str, ...], float] = OrderedDict()
         """When an origin was first asked to reconnect, the oldest first."""
 
-    def note_connection(self, event: "ConnectionReady", now: float) -> bool:
+    def note_connection(self, event: ConnectionReady, now: float) -> bool:
         """Handle a new connection. Return whether ``wake`` has to judge it."""
         version, module = event.client_version, event.labels.get("module")
         habit = next((each for each in _HABITS if module == each.module and version.startswith(each.versions)), None)
@@ -238,7 +236,7 @@ class Reconnections:
         arrival.may_be_reset = False
         ask_to_reconnect(self._hub, [(arrival.connection, arrival.client_id)], BETTER_MEMBER, now_ms)
 
-    def _wake(self, arrival: Arrival, count_max: int, list_keys: "Callable[[str], list[Key]]") -> int:
+    def _wake(self, arrival: Arrival, count_max: int, list_keys: Callable[[str], list[Key]]) -> int:
         """Notify a connection of its next keys, and return their number."""
         listened = self._list_listened(arrival)
         if not arrival.habit.always_forgets and self._proves_complete(listened, arrival):

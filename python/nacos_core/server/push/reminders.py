@@ -19,7 +19,7 @@ SCAN_SECONDS: Final = 0.25
 class Reminders:
     """The timer and the budget of a node's reminders."""
 
-    def __init__(self, hub: "Hub") -> None:
+    def __init__(self, hub: Hub) -> None:
         self._hub = hub
         self.reconnections = Reconnections(hub)
         self.scan_at = inf

@@ -101,15 +101,15 @@ class PushTracker[Key]:
         """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
         return self._deadlines.earliest()
 
-    def _fail(self, awaited: "_Awaited[Key]", now: float) -> None:
+    def _fail(self, awaited: _Awaited[Key], now: float) -> None:
         self._cancel(awaited)
         awaited.request_id = None
         self._deadlines.set(awaited, now if self._is_last_try(awaited) else now + self._retry_seconds(awaited.tries))
 
-    def _is_last_try(self, awaited: "_Awaited[Key]") -> bool:
+    def _is_last_try(self, awaited: _Awaited[Key]) -> bool:
         return self._tries_max is not None and awaited.tries >= self._tries_max
 
-    def _forget(self, awaited: "_Awaited[Key]") -> None:
+    def _forget(self, awaited: _Awaited[Key]) -> None:
         self._cancel(awaited)
         awaited_by_key = self._by_connection.get(awaited.connection)
         if awaited_by_key is not None and awaited_by_key.get(awaited.key) is awaited:
@@ -117,7 +117,7 @@ class PushTracker[Key]:
             if not awaited_by_key:
                 del self._by_connection[awaited.connection]
 
-    def _cancel(self, awaited: "_Awaited[Key]") -> None:
+    def _cancel(self, awaited: _Awaited[Key]) -> None:
         if awaited.request_id is not None:
             self._by_request.pop((awaited.connection, awaited.request_id), None)
         self._deadlines.discard(awaited)

@@ -6,7 +6,7 @@ limited.
 
 from collections import OrderedDict
 from math import inf
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -16,7 +16,7 @@ from nacos_core.server.push.udp_subscribers import Address, Subscriber
 UDP_HOLD_SECONDS: Final = 3.0
 """Longest wait of a newer list for the acknowledgement of the last one."""
 
-Subscription: TypeAlias = tuple[Key, Subscriber]
+type Subscription = tuple[Key, Subscriber]
 
 
 class _Unacknowledged(msgspec.Struct):

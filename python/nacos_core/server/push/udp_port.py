@@ -6,8 +6,8 @@ It supports only IPv4, like these clients.
 import logging
 import socket
 import zlib
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Sequence
+from typing import Final
 
 import msgspec
 import trio
@@ -15,11 +15,7 @@ import trio
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.settings import is_loopback
 from nacos_core.system.listeners import bind
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from nacos_core.system.supervision import Supervisor
+from nacos_core.system.supervision import Supervisor
 
 UDP_DATAGRAM_BYTES_MAX: Final = 65_000
 UDP_PLAIN_BYTES_MAX: Final = 1024
@@ -58,8 +54,8 @@ class UdpPort:
     def __init__(
         self,
         addresses: Sequence[str],
-        supervisor: "Supervisor",
-        on_acknowledged: "Callable[[tuple[str, int], int], None]" = lambda address, stamp: None,
+        supervisor: Supervisor,
+        on_acknowledged: Callable[[tuple[str, int], int], None] = lambda address, stamp: None,
     ) -> None:
         self._supervisor = supervisor
         own = [address for address in addresses if ":" not in address]

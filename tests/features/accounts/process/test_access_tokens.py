@@ -1,26 +1,23 @@
 """Access tokens at real nodes: everywhere that a login is accepted, until their end or their removal."""
 
-from __future__ import annotations
-
 import base64
 import time
+from collections.abc import Callable, Iterator
 from hashlib import md5
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cli.process.test_client_commands import Tool
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts
 from support.data_files import read_files
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
-from tools.process.test_client_commands import Tool
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
     from support.cluster_process import ClusterProcess
 
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}

@@ -1,28 +1,23 @@
 """The commands ``user``, ``role`` and ``permission`` with a real node, and with answers in the format of Nacos 3."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
 from threading import Thread
-from typing import TYPE_CHECKING
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
+from cli.process.test_client_commands import COMMAND, Tool
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from tools.process.test_client_commands import COMMAND, Tool
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 PATIENT = ("--timeout", str(PATIENCE_S))
 """Logins hash the password, which is slow beside other tests."""

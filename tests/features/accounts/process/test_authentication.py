@@ -3,8 +3,6 @@
 The tests cover known weaknesses of Nacos-compatible servers; each test fails on the vulnerable behaviour.
 """
 
-from __future__ import annotations
-
 import base64
 import hmac
 import http.client
@@ -13,9 +11,11 @@ import re
 import statistics
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -32,17 +32,11 @@ from support.accounts import SCRYPT_WITHIN_S, Accounts
 from support.cluster_process import wait_for_log
 from support.data_files import read_files
 from support.fork_server import FULL_COST
-from support.node_process import NodeProcess
+from support.node_process import NodeProcess, StartNode
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-    from pathlib import Path
-
-    from support.node_process import StartNode
 
 PASSWORD = "correct horse battery staple"
 LOGINS = ["/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login"]

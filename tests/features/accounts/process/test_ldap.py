@@ -1,14 +1,13 @@
 """Logins with a real LDAP directory, which runs on this machine: OpenLDAP's slapd."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket
 import subprocess
+from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -19,10 +18,6 @@ from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 SLAPD, SLAPADD = (shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin") for name in ("slapd", "slapadd"))
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD, "NACOS_CORE_LDAP_PASSWORD": "of-the-reader"}

@@ -1,10 +1,10 @@
 """Sign-in with a real OpenID Connect provider."""
 
-from __future__ import annotations
-
 import re
 import ssl
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import httpx
@@ -14,10 +14,6 @@ from support.accounts import Accounts
 from support.node_process import NodeProcess
 from support.oidc import CERTIFICATE, ENVIRONMENT, IS_MISSING, OIDC, OTHER_PREFIXES, WHY_MISSING, run_node
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 pytestmark = [pytest.mark.external, pytest.mark.skipif(IS_MISSING, reason=WHY_MISSING)]
 

@@ -1,12 +1,12 @@
 """Permissions of users: exactly those of their roles, effective at once, in every API."""
 
-from __future__ import annotations
-
 import io
 import json
 import time
 import zipfile
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -20,9 +20,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
     from support.cluster_process import ClusterProcess
     from support.node_process import StartNode
 

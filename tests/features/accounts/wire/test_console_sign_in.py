@@ -1,9 +1,7 @@
 """`--auth console`: people must log in, applications need not."""
 
-from __future__ import annotations
-
 import http.client
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -14,9 +12,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 CONFIG = {"dataId": "a", "group": phrases.GROUP}
 

@@ -1,10 +1,8 @@
 """Users without permission get nothing from any HTTP route or gRPC request. New routes are covered automatically."""
 
-from __future__ import annotations
-
 import http.client
 import re
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -16,9 +14,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 CONSOLE_SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
 SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list"), ("POST", "/nacos/v3/console/cs/config/keys")}

@@ -3,11 +3,9 @@
 `test_authentication.py` tests known attacks on a few routes; this file covers all routes, including new ones.
 """
 
-from __future__ import annotations
-
 import http.client
 import re
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -19,9 +17,6 @@ from support.patience import PATIENCE_S
 from support.slow import slow_after
 from support.sweeps import extent, part
 from support.wire.client import GrpcConnection, ask_http, ask_many, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 PASSWORD = "correct horse battery staple"
 LOGINS = {

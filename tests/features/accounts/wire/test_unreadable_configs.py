@@ -3,16 +3,16 @@
 Weak users send the same requests to nodes that differ only in hidden data, and must get the same answers.
 """
 
-from __future__ import annotations
-
 import hashlib
 import http.client
 import io
 import json
 import re
 import zipfile
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING, Any, NamedTuple
+from pathlib import Path
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -24,10 +24,6 @@ from support.patience import PATIENCE_S
 from support.sweeps import extent, part
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, ask_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 ADMIN = "/nacos/v3/admin/cs/config"
 CONSOLE = "/nacos/v3/console/cs/config"

@@ -3,13 +3,13 @@
 The same requests are sent before and after such data is added. New routes of these subjects are covered automatically.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import re
+from collections.abc import Iterator
 from contextlib import closing
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -20,10 +20,6 @@ from support.patience import PATIENCE_S
 from support.sweeps import extent
 from support.wire import phrases
 from support.wire.client import GrpcConnection, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 ADMIN = "/nacos/v3/admin"
 ROUTES = [path for method, path in api.ROUTES if method == "GET" and re.search("/(ns|ai|auth)/|s/prometheus", path)]

@@ -1,12 +1,11 @@
 """A user with the right ``v`` gets no secret and no digest from any route. New routes are covered automatically."""
 
-from __future__ import annotations
-
 import hashlib
 import http.client
 import json
 import re
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -17,9 +16,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 CONSOLE = "/nacos/v3/console/cs"
 KEY = {"namespaceId": "dev", "groupName": "g", "dataId": "a"}

@@ -1,7 +1,5 @@
 """Agent cards of A2A and the ``server.json`` of the MCP registry, as clients get them."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

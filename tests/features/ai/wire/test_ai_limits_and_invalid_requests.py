@@ -1,11 +1,11 @@
 """The AI registry with large resources, edited configurations and incomplete requests."""
 
-from __future__ import annotations
-
 import json
 import os
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -18,10 +18,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 VERSIONS = "mcp-server-versions"
 

@@ -1,10 +1,10 @@
 """The model that all kinds of the AI registry share, with prompts, agent cards and MCP servers on it."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -14,11 +14,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
 
 CARD = {"protocolVersion": "0.3.0", "preferredTransport": "JSONRPC", "url": "http://a/", "description": "Plans trips"}
 FILES = {

@@ -3,9 +3,8 @@
 The node is a process: httpx leaves its generators to the garbage collector, and pytest would report that.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -14,9 +13,6 @@ from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 PATH = "/nacos/v3/console/ai/mcp/importToolsFromMcp"
 STREAMABLE, SSE = "mcp-streamable", "mcp-sse"

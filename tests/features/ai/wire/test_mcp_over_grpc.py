@@ -1,7 +1,6 @@
 """The MCP registry for applications (protocol/grpc.md section 7)."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -12,8 +11,6 @@ from support.wire import phrases
 from support.wire.client import GrpcAnswer, GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from support.node_thread import NodeThread
 
 PROTOCOLS = ("mcp-sse", "mcp-streamable", "dubbo")

@@ -1,7 +1,5 @@
 """The MCP registry for administrators and consoles, and the configurations in which it is stored."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

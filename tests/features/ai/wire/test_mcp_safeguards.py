@@ -1,9 +1,7 @@
 """The publications inside a change of an MCP server are checked like direct ones."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -11,9 +9,6 @@ from features.ai.wire.test_mcp_over_http import TOOLS, Registry, local
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @pytest.fixture(scope="module")

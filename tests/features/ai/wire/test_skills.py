@@ -1,12 +1,11 @@
 """Skills and agent specs over the routes of Nacos."""
 
-from __future__ import annotations
-
 import base64
 import io
 import json
 import zipfile
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -15,9 +14,6 @@ from nacos_core.domain.ai import archives
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 BINARY = bytes(range(256))
 

@@ -1,10 +1,9 @@
 """Changes by users and access tokens appear in the audit log, whichever API they use."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -17,8 +16,6 @@ from support.wire.client import GrpcConnection, call_http
 from support.wire.payload import Payload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from support.cluster_process import ClusterProcess
 
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}

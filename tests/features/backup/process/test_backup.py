@@ -1,30 +1,23 @@
 """The commands ``backup`` and ``restore``, and scheduled backups, with real nodes."""
 
-from __future__ import annotations
-
 import json
 import signal
 import stat
+import subprocess
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
 from released import content
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.cluster_process import is_published, publish, read, wait_published, wait_ready, wait_until
+from support.cluster_process import ClusterProcess, is_published, publish, read, wait_published, wait_ready, wait_until
 from support.forks import run_command
-from support.node_process import NodeProcess, clean_environment
+from support.node_process import NodeProcess, StartNode, clean_environment
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    import subprocess
-    from collections.abc import Callable
-
-    from support.cluster_process import ClusterProcess
-    from support.node_process import StartNode
 
 PATH = "/nacos/v3/admin/core/backup"
 PASSWORD = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}

@@ -1,7 +1,5 @@
 """Backups through pipes, and data folders that are replaced in place, as in a container."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os
@@ -9,21 +7,18 @@ import pty
 import subprocess
 import sys
 from pathlib import Path
-from typing import IO, TYPE_CHECKING
+from typing import IO
 
 import pytest
 
 from nacos_core import cli
+from nacos_core.cli.backup import in_place
 from nacos_core.system.identity import load_identity
 from nacos_core.system.storage import Folder
-from nacos_core.tools.backup import in_place
 from support.cluster_process import is_published, publish, read
 from support.forks import run_command
-from support.node_process import clean_environment
+from support.node_process import NodeProcess, StartNode, clean_environment
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from support.node_process import NodeProcess, StartNode
 
 
 def run(*arguments: object, stdin: bytes = b"") -> subprocess.CompletedProcess[str]:

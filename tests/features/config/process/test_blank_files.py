@@ -2,7 +2,7 @@
 
 import pytest
 
-from nacos_core.tools.config import command as config
+from nacos_core.cli.config import command as config
 from support import stopped
 
 REPEATED = "db:\n  host: a\ndb:\n  port: 5\n"

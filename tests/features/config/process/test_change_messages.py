@@ -1,17 +1,12 @@
 """Messages of changes in real processes: the audit log, a restart, a backup, and members of the released version."""
 
-from __future__ import annotations
+from pathlib import Path
+from typing import Any
 
-from typing import TYPE_CHECKING, Any
-
-from nacos_core.tools.backup import restore
+from nacos_core.cli.backup import restore
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.node_thread import NodeThread
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
 
 ADMIN = "/nacos/v3/admin"
 KEY = {"dataId": "a", "groupName": "G"}

@@ -1,24 +1,21 @@
 """``config plan`` and ``apply`` name the changes on the server that they would undo."""
 
-from __future__ import annotations
-
 import json
 import re
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 from features.config.process.test_config_folders import Folder, before_writing
-from nacos_core.tools.config import command as config
-from nacos_core.tools.value import command as value
+from nacos_core.cli.config import command as config
+from nacos_core.cli.value import command as value
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import Team
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
     from support.node_process import StartNode
 

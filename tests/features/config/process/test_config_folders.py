@@ -1,11 +1,10 @@
 """``config plan``, ``apply``, ``undo`` and ``export --folder`` with nacos-core and with Nacos."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import sys
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,14 +12,14 @@ import pytest
 import yaml
 
 from nacos_core import connect
+from nacos_core.cli import namespace
+from nacos_core.cli.changes import command as changes
+from nacos_core.cli.config import command as config
+from nacos_core.cli.config import folders as config_apply
+from nacos_core.cli.shared import exit_codes
 from nacos_core.client.http.api import AdminApi
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
-from nacos_core.tools import namespace
-from nacos_core.tools.changes import command as changes
-from nacos_core.tools.config import command as config
-from nacos_core.tools.config import folders as config_apply
-from nacos_core.tools.shared import exit_codes
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.changes import CHANGE
@@ -31,8 +30,6 @@ from support.tools import need
 from support.wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     import nacos_core.testing
 
 pytestmark = pytest.mark.confirms("undoes-change")

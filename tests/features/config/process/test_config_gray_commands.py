@@ -1,23 +1,20 @@
 """``config gray``, and what the other ``config`` commands say about gray releases, schemas and encryption."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.cli.config import command as config
 from nacos_core.client.administration import gray, one_config
 from nacos_core.formats.validation.schema import TYPES
-from nacos_core.tools.config import command as config
 from support import stopped
 from support.commands import Commands as AnyCommands
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
 
 

@@ -1,7 +1,6 @@
 """Updates that omit attributes of a configuration keep them, in every API."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -10,8 +9,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_thread import NodeThread
 
     Publish = Callable[..., None]

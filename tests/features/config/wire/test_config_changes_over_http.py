@@ -1,7 +1,5 @@
 """Configurations are published, read and removed with v2 and v3, and removed in bulk by id."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Configurations are cloned, exported and imported with v1 and v3."""
 
-from __future__ import annotations
-
 import http.client
 import io
 import json

@@ -1,7 +1,5 @@
 """Configurations are listed, searched and shown with v1, v2 and v3."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import pytest

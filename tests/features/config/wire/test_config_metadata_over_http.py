@@ -1,7 +1,5 @@
 """Updates of description and tags alone, and publications that only create."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import pytest

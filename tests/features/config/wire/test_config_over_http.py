@@ -1,7 +1,5 @@
 """Configuration endpoints of 1.x clients: content with its headers, and long polls."""
 
-from __future__ import annotations
-
 import http.client
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlencode

@@ -1,7 +1,5 @@
 """No write removes a configuration, its encryption or its schema unless the request names it."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

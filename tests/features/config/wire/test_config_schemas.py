@@ -1,7 +1,5 @@
 """JSON Schemas of configurations: HTTP and gRPC refuse content that does not conform."""
 
-from __future__ import annotations
-
 import io
 import json
 import os
@@ -9,9 +7,10 @@ import signal
 import sys
 import time
 import zipfile
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -28,9 +27,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 V2 = "/nacos/v2/cs/config"
 HISTORY = "/nacos/v3/admin/cs/history"

@@ -1,8 +1,6 @@
 """`--config-validation error` refuses content that is expensive to parse, in every API."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
 
@@ -10,9 +8,6 @@ from features.config.wire.test_config_copies_over_http import ADMIN, PATHS, V1, 
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 BOMBS = {"yaml": "[" * 60_000, "toml": "a." * 6000 + "a = 1"}
 DEEP = "it is nested too deeply"

@@ -1,7 +1,5 @@
 """Endpoints of the web console for history, delivery, gray releases and changes of many configurations."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import zipfile

@@ -1,9 +1,8 @@
 """The endpoints of Delivery and Gray releases hide neither clients that are behind, nor releases, nor members."""
 
-from __future__ import annotations
-
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 import trio
@@ -16,9 +15,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 
 def poll_outdated(node: NodeThread, key: dict[str, str], held: str, ip: str = "10.6.0.1") -> None:

@@ -1,8 +1,7 @@
 """What operations on the formal version of a configuration do to its gray releases (docs/reference/gray.md)."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -11,9 +10,9 @@ import trio
 from features.config.wire.test_gray_releases import ADMIN, CONSOLE, DONE, INSIDE, V1, V2, Config, changed, query
 from nacos_core.domain.config.gray_terms import parse_terms
 from nacos_core.errors import NotReady
+from nacos_core.features.cluster.replicas.tasks.versions import Versions
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.gray_commands import PublishGray, RemoveGray
-from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.commands import encode
 from nacos_core.replication.proposals import Proposer
 from support import stopped
@@ -24,8 +23,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from nacos_core.testing import Server
 
 APPLY = "/nacos/v3/admin/cs/apply"

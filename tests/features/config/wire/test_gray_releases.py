@@ -5,10 +5,9 @@ Responses follow protocol/http.md sections 3 and 6.2, protocol/grpc.md section 4
 HTTP clients of these tests set their address with X-Forwarded-For.
 """
 
-from __future__ import annotations
-
 import json
 import zipfile
+from collections.abc import Callable, Iterator
 from io import BytesIO
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
@@ -20,8 +19,6 @@ from support.wire import phrases
 from support.wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from support.node_thread import NodeThread
 
 V1 = phrases.V1_CONFIG

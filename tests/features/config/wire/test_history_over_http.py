@@ -1,7 +1,5 @@
 """The history of a configuration with v1, v2 and v3 (protocol/http.md sections 3, 5 and 6)."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Listeners of a configuration, and configurations that a client listens to, with gRPC and long polls."""
 
-from __future__ import annotations
-
 import hashlib
 import threading
 from typing import TYPE_CHECKING, Any

@@ -1,9 +1,7 @@
 """No route lets a mask replace a stored secret."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -14,12 +12,7 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_thread import NodeThread
 from support.reviews import CONFIG, KEY, Team, User, upload_of
 from support.wire import phrases
-from support.wire.client import GrpcConnection
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from support.wire.client import HttpAnswer
+from support.wire.client import GrpcConnection, HttpAnswer
 
 STORED, MASKED = "pool: 1\npassword: hunter2\n", "pool: 2\npassword: '******'\n"
 REFUSAL = "in the place of a stored secret"

@@ -1,9 +1,8 @@
 """Additions of Nacos 3.2 and 3.3 to configurations: messages, conditional queries, and gray releases by ``tagv2``."""
 
-from __future__ import annotations
-
 import hashlib
 import json
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -28,8 +27,6 @@ from support.wire import phrases
 # ruff: noqa: F811 - the fixtures are imported
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.wire.client import GrpcConnection, HttpAnswer
 
 HISTORY = "/nacos/v3/admin/cs/history"

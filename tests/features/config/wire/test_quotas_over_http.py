@@ -1,11 +1,10 @@
 """Configuration quotas are shown, set and enforced in every API (docs/reference/quotas.md)."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -13,9 +12,6 @@ from features.config.wire.test_config_copies_over_http import PATHS, ConfigNames
 from support.node_thread import NodeThread
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 V1 = phrases.V1_CONFIG
 V2 = "/nacos/v2/cs/config"

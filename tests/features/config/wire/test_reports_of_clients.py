@@ -1,7 +1,6 @@
 """Reports of clients over HTTP and gRPC, and how Delivery, metrics and webhooks show them."""
 
-from __future__ import annotations
-
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,8 +13,6 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.node_thread import NodeThread
 
 REPORT = "/nacos/v3/client/cs/config/report"

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from features.review.wire.test_review import in_node
+from features.changes.review.wire.test_review import in_node
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.http.responses import parse_response
 from nacos_core.errors import MemoryFull, NotReady, OutcomeUnknown

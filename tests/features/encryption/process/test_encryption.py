@@ -1,11 +1,11 @@
 """`--data-key-file` with real processes: turning it on, rotation, wrong keys, backups and recovery."""
 
-from __future__ import annotations
-
 import base64
 import shutil
 import subprocess
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -13,21 +13,14 @@ from nacos_core import cli
 from nacos_core.replication.commands import md5
 from nacos_core.system.data_keys import load_keys, read_secrets
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.cluster_process import ClusterProcess, wait_for_log, wait_published, wait_ready, wait_until
 from support.cluster_process import read as read_config
-from support.cluster_process import wait_for_log, wait_published, wait_ready, wait_until
 from support.cluster_writers import Writers
 from support.data_files import read_files
-from support.node_process import NodeProcess
+from support.node_process import NodeProcess, StartNode
 from support.patience import PATIENCE_S
 from support.reviews import User
 from support.wire.client import call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from pathlib import Path
-
-    from support.cluster_process import ClusterProcess
-    from support.node_process import StartNode
 
 SECRET = "password=hunter2-hunter2"
 

@@ -1,21 +1,14 @@
 """A rotation whose key file reaches the node late, as a Secret of Kubernetes does."""
 
-from __future__ import annotations
-
 import json
+import subprocess
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
 from support.forks import run_command
-from support.node_process import clean_environment
+from support.node_process import StartNode, clean_environment
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    import subprocess
-
-    from support.node_process import StartNode
 
 
 def key(*arguments: object, stdin: str = "") -> subprocess.CompletedProcess[str]:

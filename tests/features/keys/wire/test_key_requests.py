@@ -1,25 +1,21 @@
 """A change of keys with a review or a time follows the changes of other keys, and no others."""
 
-from __future__ import annotations
-
 import json
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
-from nacos_core.features.review.api.following import KeyFollower
-from nacos_core.features.review.commands.following import RebaseRequest
-from nacos_core.features.review.state import Reviews
+from nacos_core.features.changes.review.api.following import KeyFollower
+from nacos_core.features.changes.review.commands.following import RebaseRequest
+from nacos_core.features.changes.review.state import Reviews
 from nacos_core.replication.commands import md5
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.keys import change
 from support.node_thread import NodeThread
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, id_of
 from support.values import done, publish_template, refusal, served, set_value
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 pytestmark = pytest.mark.confirms("ends-change")
 REVIEW = {"review": "open", "changeMessage": "why"}

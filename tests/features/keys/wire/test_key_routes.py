@@ -1,10 +1,10 @@
 """The routes that list keys, change them at once, and tell their history."""
 
-from __future__ import annotations
-
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -17,10 +17,6 @@ from support.keys import change, list_keys, read_history
 from support.node_thread import NodeThread
 from support.reviews import CONFIG, Team, User
 from support.values import done, publish_template, refusal, served, set_value
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
 
 CONTENT = "# orders\ndb:\n  pool: 10  # per instance\n  password: horse-battery-7\nname: 'shop'\n"
 _numbers = count()

@@ -1,7 +1,5 @@
 """Locks whose holder could not renew them for a while: a restart, or a time without a leader."""
 
-from __future__ import annotations
-
 import pytest
 
 import nacos_core

@@ -1,9 +1,9 @@
 """Locks of the clients since 3.3: owners, the queue with its notifications, and the end of connections."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -17,9 +17,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
 
 LONG_MS = 600_000

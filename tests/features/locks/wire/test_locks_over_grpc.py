@@ -1,7 +1,6 @@
 """Distributed locks of Java 3.x clients (protocol/grpc.md section 6)."""
 
-from __future__ import annotations
-
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -14,8 +13,6 @@ from support.wire import phrases
 from support.wire.client import GrpcAnswer, GrpcConnection
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     import nacos_core.testing
     from support.node_thread import NodeThread
 

@@ -1,7 +1,5 @@
 """Namespaces with v1, v2 and v3 (protocol/http.md sections 5, 6 and 7; semantics.md section 5)."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,9 +1,9 @@
 """Registrations in a cluster of three processes are listed by all nodes, even while clients move and nodes stop."""
 
-from __future__ import annotations
-
 import contextlib
 import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -17,9 +17,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
     from support.node_process import NodeProcess
 
 GRACE_MS = 12_000

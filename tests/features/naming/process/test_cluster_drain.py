@@ -1,9 +1,8 @@
 """`nacos-core naming drain` in a cluster of three processes."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
@@ -14,10 +13,6 @@ from support.guide_hook import finish_hook, start_hook
 from support.patience import wait_until
 from support.tools import need
 from support.wire.client import GrpcConnection
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 DRAIN = ("naming", "drain", SERVICE, "10.0.0.1:80")
 BOTH = ["10.0.0.1", "10.0.0.2"]

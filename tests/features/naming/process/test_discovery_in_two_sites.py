@@ -1,7 +1,6 @@
 """Two sites of real processes: nearest first for every kind of client, and the loss of the primary site."""
 
-from __future__ import annotations
-
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import dns.message
@@ -17,8 +16,6 @@ from support.ports import free_ports
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from support.node_process import NodeProcess
 
 IN_A, IN_B = "10.0.0.1", "10.0.0.2"

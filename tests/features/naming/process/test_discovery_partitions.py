@@ -1,9 +1,8 @@
 """Network partitions between nodes in network namespaces: consumers keep the providers of their own side."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -14,8 +13,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from support.network_namespaces import NamespaceCluster
     from support.node_process import NodeProcess
 

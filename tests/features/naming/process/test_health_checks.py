@@ -1,7 +1,5 @@
 """A cluster of three processes shares the health checks, and all nodes show the same results."""
 
-from __future__ import annotations
-
 import http.server
 import json
 import re
@@ -9,7 +7,9 @@ import socket
 import subprocess
 import threading
 import time
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -17,18 +17,12 @@ import nacos_core
 from support import stopped
 from support.cluster_process import ClusterProcess
 from support.commands import Commands
-from support.node_process import COMMAND, NodeProcess
+from support.node_process import COMMAND, NodeProcess, StartNode
 from support.offline.sitecustomize import NETWORKS
 from support.own_network import own_network
 from support.patience import PATIENCE_S
 from support.tools import need
 from support.wire.client import GrpcConnection, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from pathlib import Path
-
-    from support.node_process import StartNode
 
 INSTANCE = "/nacos/v1/ns/instance"
 ADMIN = "/nacos/v3/admin"

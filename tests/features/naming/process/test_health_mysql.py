@@ -1,13 +1,11 @@
 """MySQL health checks with a real client library and a real MariaDB server from the Debian package."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import subprocess
 import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -16,9 +14,6 @@ from nacos_core.features.naming.health import CheckResult
 from nacos_core.features.naming.tasks.health_mysql import check_mysql
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 SERVER = shutil.which("mariadbd") or shutil.which("mariadbd", path="/usr/sbin")
 TABLES = Path("/usr/share/mysql")

@@ -1,7 +1,5 @@
 """A single node lists its ephemeral instances immediately after a crash."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Catalog endpoints that consoles and scripts of 1.x and 2.x use."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Endpoints for operators that list the publications and subscriptions of clients."""
 
-from __future__ import annotations
-
 import socket
 from functools import partial
 from typing import TYPE_CHECKING, Any

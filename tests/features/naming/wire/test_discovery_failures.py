@@ -1,7 +1,6 @@
 """Clients of a cluster stay listed while its nodes crash, restart or redirect them. The tests skip the waiting time."""
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from importlib import import_module
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.node.embedded_cluster import cluster_settings
+from nacos_core.settings import Settings
 from support import stopped
 from support.cluster_process import wait_until
 from support.discovery_clients import INSTANCE, SERVICE, Consumer, Reader, listed, register
@@ -17,10 +17,7 @@ from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     import nacos_core.testing
-    from nacos_core.settings import Settings
 
 GRACE_S = 15
 BEAT_S = 5

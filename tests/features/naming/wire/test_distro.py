@@ -1,9 +1,8 @@
 """Discovery in a cluster of three nodes: all nodes list and push every registration, even after failures."""
 
-from __future__ import annotations
-
+from collections.abc import AsyncIterator, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import trio
@@ -13,10 +12,6 @@ from nacos_core.consensus.distro.timing import Timing
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
-
 
 CONSISTENCY = "/nacos/v3/admin/core/distro/consistency"
 READINESS = "/nacos/v3/admin/core/state/readiness"

@@ -1,13 +1,13 @@
 """A drain takes one registration offline, and succeeds only when all subscribers have acknowledged that."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import select
 import socket
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 from urllib.parse import urlencode
 
 import pytest
@@ -17,10 +17,6 @@ from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.wire import phrases
 from support.wire.client import GrpcConnection, HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 DRAIN = "/nacos/v3/admin/ns/instance/drain"
 CLIENT_DRAIN = "/nacos/v3/client/ns/instance/drain"

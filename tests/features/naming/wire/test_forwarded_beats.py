@@ -1,7 +1,6 @@
 """HTTP clients of a cluster of two register, beat and deregister at the node that is not responsible for them."""
 
-from __future__ import annotations
-
+from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -14,8 +13,6 @@ from support.patience import PATIENCE_S
 from support.wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterator
-
     from nacos_core.consensus.peers.handshake import Identity
 
 

@@ -1,7 +1,5 @@
 """Endpoints of the console that list instances, and that explain why an instance is listed."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Operators list and change services, clusters and instances with v1 and v3."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """A request of an operator that succeeds has taken effect, and keeps it when the application registers again."""
 
-from __future__ import annotations
-
 import json
 import socket
 from typing import TYPE_CHECKING, Any
@@ -11,11 +9,10 @@ import pytest
 from features.naming.wire.test_naming_administration import IP, V1, V3, Operator, succeeded
 from support.patience import PATIENCE_S
 from support.wire import phrases
-from support.wire.client import call_http
+from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from support.node_thread import NodeThread
-    from support.wire.client import GrpcConnection
 
 CONSOLE = "/nacos/v3/console/ns"
 UPDATES = [

@@ -1,7 +1,5 @@
 """Naming for 1.x clients and for the 3.x client API: beats instead of a connection, and pushes over UDP."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import socket

@@ -1,7 +1,5 @@
 """Parameters of naming that are omitted, null, invalid, or spelled as in the API of configurations."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The v2 naming API: the functions of v1 with responses in an envelope."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

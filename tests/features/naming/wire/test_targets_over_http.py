@@ -1,7 +1,5 @@
 """Instances as targets for the HTTP service discovery of Prometheus."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 

@@ -1,27 +1,24 @@
 """``nacos-core value``, and the other commands and the client with templates."""
 
-from __future__ import annotations
-
 import json
 import zipfile
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
+from nacos_core.cli.backup import restore
+from nacos_core.cli.value import input as value_input
 from nacos_core.client import open_client
 from nacos_core.client.errors import ServerRefused
 from nacos_core.errors import CasMismatch
-from nacos_core.tools.backup import restore
-from nacos_core.tools.value import input as value_input
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
 
 pytestmark = pytest.mark.confirms("unknown-namespace", "replaces-content")

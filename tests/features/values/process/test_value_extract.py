@@ -1,12 +1,12 @@
 """``nacos-core value extract``."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty
 import sys
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -14,15 +14,11 @@ import yaml
 
 import nacos_core.testing
 from nacos_core import cli
-from nacos_core.tools.value import extract as value_extract
+from nacos_core.cli.value import extract as value_extract
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls
 from support.patience import PATIENCE_S
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
 
 SECRET, OTHER = "s3cr3t-Xq9", "731904"
 CONFIGS = {

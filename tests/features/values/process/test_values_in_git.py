@@ -1,23 +1,20 @@
 """``config plan``, ``apply`` and ``export --folder`` with templates, values and common files."""
 
-from __future__ import annotations
-
 import json
+from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
 from nacos_core import open_client
-from nacos_core.tools.config import folders as config_apply
+from nacos_core.cli.config import folders as config_apply
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from pathlib import Path
-
     import nacos_core.testing
 
 pytestmark = pytest.mark.confirms("unknown-namespace", "undoes-change")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from features.review.wire.test_review import OPEN
+from features.changes.review.wire.test_review import OPEN
 from features.values.wire.test_templates import HISTORY, events
 from support.changes import list_changes, undo
 from support.reviews import CONFIG, KEY, REQUEST, id_of

@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 import pytest
 
-from features.review.wire.test_review import in_node
+from features.changes.review.wire.test_review import in_node
 from features.values.wire.test_templates import md5
 from features.values.wire.test_values import add_user
 from nacos_core.features.config.reports import ClientReports

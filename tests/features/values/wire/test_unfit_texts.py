@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from features.review.wire.test_review import OPEN
+from features.changes.review.wire.test_review import OPEN
 from nacos_core.errors import InvalidParameter
 from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, REQUEST, id_of, upload_of

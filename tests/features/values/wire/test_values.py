@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from features.review.wire.test_review import OPEN, in_node
+from features.changes.review.wire.test_review import OPEN, in_node
 from nacos_core.features.webhooks.state import Webhooks
 from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, User, id_of

@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from features.review.wire.test_review import OPEN, in_node, in_seconds
+from features.changes.review.wire.test_review import OPEN, in_node, in_seconds
 from support.reviews import CONFIG, KEY, REQUEST, id_of
 from support.values import VALUE, done, publish_template, read_as_client, refusal, roll_out, served, set_value
 

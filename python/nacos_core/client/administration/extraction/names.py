@@ -26,13 +26,13 @@ class _Keys(Path, frozen=True):
 
     keys: tuple[int | str, ...] = ()
 
-    def child(self, key: str) -> "_Keys":
+    def child(self, key: str) -> _Keys:
         return self._add(key)
 
-    def item(self, position: int | str) -> "_Keys":
+    def item(self, position: int | str) -> _Keys:
         return self._add(int(position))
 
-    def _add(self, key: int | str) -> "_Keys":
+    def _add(self, key: int | str) -> _Keys:
         return _Keys(hash((self.identity, key)), keys=(*self.keys, key))
 
 

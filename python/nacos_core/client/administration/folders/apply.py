@@ -39,12 +39,12 @@ from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.objections import Objection
 from nacos_core.common.suggestions import explain_unknown_namespace, most_similar
+from nacos_core.config_folders.folder import BLANK_REMEDY, SeedFolder
 from nacos_core.domain.config.objections import object_to_namespace
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
-from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 
 _NOT_ATOMIC: Final = (
     "changes are made one by one, not all or nothing, and cannot be taken back as a whole: "

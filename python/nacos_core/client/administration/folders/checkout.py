@@ -10,9 +10,9 @@ from nacos_core.client.administration.git_ignore import Ignored, shorten
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.config_folders.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
 from nacos_core.domain.config.archive import METADATA_V2
 from nacos_core.errors import SettingsError
-from nacos_core.seeds.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
 from nacos_core.system.platforms import PLATFORM
 
 _GIT_SECONDS: Final = 60

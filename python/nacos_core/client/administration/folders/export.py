@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
-from typing import TypeAlias
 
 from nacos_core.client.administration.folders import checkout, drift, exports, line_ends, plan
 from nacos_core.client.administration.folders.plan import Current
@@ -23,18 +22,18 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.config_folders.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
+from nacos_core.config_folders.reading import check_config, check_namespace
+from nacos_core.config_folders.values import SeedValue, ValueKey, write_values
 from nacos_core.domain.config import archive, metadata_yaml
 from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.domain.config.attributes import by_api_name
 from nacos_core.errors import ConfigRefused, InvalidParameter
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import ExportedFolder
-from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
-from nacos_core.seeds.reading import check_config, check_namespace
-from nacos_core.seeds.values import SeedValue, ValueKey, write_values
 from nacos_core.system.platforms import PLATFORM
 
-_Item: TypeAlias = dict[str, str | None]
+type _Item = dict[str, str | None]
 
 _SUSPECTS_COUNT = 20
 """The search for secrets is slow, and the refusal names only a few files. So it ends when it has found this many."""

@@ -11,8 +11,8 @@ from pathlib import Path
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.config_folders.folder import EXPORTS_FILE, SeedFolder
 from nacos_core.domain.config.applies import VALUE_GROUP
-from nacos_core.seeds.folder import EXPORTS_FILE, SeedFolder
 from nacos_core.system.atomic_file import replace_atomically
 
 

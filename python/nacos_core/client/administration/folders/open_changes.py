@@ -20,10 +20,10 @@ from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
+from nacos_core.config_folders.folder import SeedFolder
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.results.applies import AffectedChange, Effect
 from nacos_core.results.changes import ChangePage, PlannedChange
-from nacos_core.seeds.folder import SeedFolder
 
 
 class ItemVersion(NamedTuple):

@@ -24,6 +24,7 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
+from nacos_core.config_folders.folder import SeedFolder, locate_configs
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
@@ -36,7 +37,6 @@ from nacos_core.formats.difference import unified
 from nacos_core.formats.masking import hiding
 from nacos_core.formats.validation import schema
 from nacos_core.results.applies import Action
-from nacos_core.seeds.folder import SeedFolder, locate_configs
 
 APPLY_PATH: Final = "/nacos/v3/admin/cs/apply"
 VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"

@@ -2,21 +2,18 @@
 
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from nacos_core.client.administration.folders import exports
 from nacos_core.client.administration.folders.export import write_new_folder
 from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
+from nacos_core.client.http.api import AdminApi
+from nacos_core.common.names import Key
+from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.errors import SettingsError
 from nacos_core.results.cluster import ComparedChange
-from nacos_core.seeds.values import SeedValue, ValueKey
 from nacos_core.system.platforms import PLATFORM
-
-if TYPE_CHECKING:
-    from nacos_core.client.http.api import AdminApi
-    from nacos_core.common.names import Key
 
 
 def check_new(folder: Path) -> None:
@@ -26,7 +23,7 @@ def check_new(folder: Path) -> None:
 
 
 async def write(
-    admin: "AdminApi", path: str, changes: list[ComparedChange], root: Path, position: str
+    admin: AdminApi, path: str, changes: list[ComparedChange], root: Path, position: str
 ) -> tuple[list[str], bool]:
     """Write the folders, once all is read. Return the next steps for the user, and whether everything was written.
 
@@ -76,7 +73,7 @@ class _Folder:
     def namespaces(self) -> set[str]:
         return {key[0] for key in (*self._configs, *self._values)}
 
-    async def fetch(self, admin: "AdminApi", path: str, change: ComparedChange) -> None:
+    async def fetch(self, admin: AdminApi, path: str, change: ComparedChange) -> None:
         if change.md5 and change.key:
             namespace, group, data_id = change.key
             fields = {"namespaceId": namespace, "groupName": group, "dataId": data_id}

@@ -13,12 +13,12 @@ from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
+from nacos_core.config_folders.folder import SeedFolder, locate_values
+from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import Action
 from nacos_core.results.values import NamedValue, Preview, ValueUser
-from nacos_core.seeds.folder import SeedFolder, locate_values
-from nacos_core.seeds.values import SeedValue, ValueKey
 
 _CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 _NAMED_COUNT: Final = 3

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
@@ -12,6 +12,7 @@ from nacos_core.features.accounts.api.parameters import apply
 from nacos_core.features.accounts.identity import read_login
 from nacos_core.features.accounts.limits import UNCHECKED_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.server import responses
 from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
@@ -19,16 +20,13 @@ from nacos_core.server.endpoint import CLIENT, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text
 from nacos_core.server.responses import Reply, RestResult, rest_result
 
-if TYPE_CHECKING:
-    from nacos_core.features.accounts.tasks.authentication import Authenticator
-
 _WRONG: Final = "User not found! Please check user exist or password is right!"
 
 
 class Passwords(msgspec.Struct):
     """The checks of passwords. A node without authentication creates them for the first login of a stored user."""
 
-    open: Callable[[], "Authenticator"]
+    open: Callable[[], Authenticator]
 
 
 class Token(msgspec.Struct, rename="camel"):

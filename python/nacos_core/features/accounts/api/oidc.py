@@ -10,7 +10,7 @@ starts a sign-in shows which one.
 import hmac
 import logging
 import re
-from typing import TYPE_CHECKING, Final, cast
+from typing import Final, cast
 from urllib.parse import urlsplit
 
 import msgspec
@@ -19,6 +19,7 @@ from nacos_core.features.accounts.api.login import Token
 from nacos_core.features.accounts.external import OIDC
 from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.features.accounts.tasks.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -26,10 +27,7 @@ from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, Reply
-
-if TYPE_CHECKING:
-    from nacos_core.features.accounts.tasks.authentication import Authenticator
-    from nacos_core.settings import Settings
+from nacos_core.settings import Settings
 
 OIDC_ATTEMPT_SECONDS: Final = 600
 """Time that users have at the provider."""
@@ -152,7 +150,7 @@ def take_token(call: Call, asked: SignedIn) -> Reply:
     return Reply(200, (*responses.JSON, _cookie(call, _RESULT, "", 0, "Strict")), body)
 
 
-def locate(settings: "Settings", page: str) -> tuple[str, str]:
+def locate(settings: Settings, page: str) -> tuple[str, str]:
     """Return the page to return to, and the address of the callback beside it.
 
     The site is always that of ``console_url``. A page that is not of the console is replaced by the start page.
@@ -168,7 +166,7 @@ def locate(settings: "Settings", page: str) -> tuple[str, str]:
     return page, f"{console.scheme}://{console.netloc}{prefix}{_PATH.removeprefix('/nacos')}/callback"
 
 
-def _require(call: Call) -> "tuple[Authenticator, Provider]":
+def _require(call: Call) -> tuple[Authenticator, Provider]:
     authenticator = cast("Authenticator | None", call.context.authenticator)
     if authenticator is None or authenticator.provider is None:
         raise RequestError(404, NOT_FOUND, "this node has no OpenID Connect provider (--oidc-issuer)")

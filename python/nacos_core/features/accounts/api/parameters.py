@@ -1,17 +1,15 @@
 """Parameters and steps that the endpoints of users, roles and permissions share."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core import limits
 from nacos_core.features.accounts.listing import matches_pattern
+from nacos_core.replication.commands import Command
 from nacos_core.server.call import Call
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import Page, RestResult, cut_page, rest_result
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
 
 USER: Final = text("username", "Name of the user.", required=ALWAYS)
 ROLE: Final = text("role", "Name of the role.", required=ALWAYS)
@@ -35,7 +33,7 @@ class List(Parameters):
         return cut_page(found, self.page_no, min(self.page_size, limits.ACCOUNTS_PAGE_SIZE_MAX))
 
 
-async def apply(call: Call, command: "Command", message: str) -> RestResult[str]:
+async def apply(call: Call, command: Command, message: str) -> RestResult[str]:
     """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused."""
     await call.context.writes.apply(command, call.request)
     return rest_result(message)

@@ -4,24 +4,22 @@ import base64
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core import limits
+from nacos_core.consensus.membership.answers import Answers
+from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import CommandRefused, NotReady, OutcomeUnknown
 from nacos_core.features.accounts import passwords
 from nacos_core.features.accounts.commands import EnableUser, SetAdministrator, SetAdministratorPassword
 from nacos_core.features.accounts.passwords import SALT_BYTES, fingerprint, verify_password
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.membership.answers import Answers
-    from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.features.accounts.state import Accounts
-    from nacos_core.replication.proposals import Proposer
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.supervision import Starter
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.replication.proposals import Proposer
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.supervision import Starter
 
 ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
 """Interval at which a member checks whether it leads and has to set the administrator's password."""
@@ -47,13 +45,13 @@ class AdministratorPassword:
         self,
         given: str | None,
         *,
-        accounts: "Accounts",
-        proposer: "Proposer",
-        raft: "RaftDriver",
-        ask_members: Callable[[str], Awaitable["Answers[bool]"]],
+        accounts: Accounts,
+        proposer: Proposer,
+        raft: RaftDriver,
+        ask_members: Callable[[str], Awaitable[Answers[bool]]],
         note_change: Callable[[], None],
         random_bytes: Callable[[int], bytes],
-        run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
+        run_in_thread: ThreadRunner = trio.to_thread.run_sync,
     ) -> None:
         self.generated: str | None = None
         """The password, if this start has generated it."""
@@ -68,7 +66,7 @@ class AdministratorPassword:
         self._random_bytes = random_bytes
         self._run_in_thread = run_in_thread
 
-    async def start(self, nursery: "Starter") -> None:
+    async def start(self, nursery: Starter) -> None:
         """Set the password. A node must have it before it is ready, because nobody could log in."""
         if self._replica.machine.is_alone:
             await self._ensure()

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Final, Protocol
 import trio
 
 from nacos_core import _core, limits
+from nacos_core._core import GrpcRequest, HttpRequest, Hub
 from nacos_core.errors import NotReady
-from nacos_core.features.accounts.access_tokens import digest_of
+from nacos_core.features.accounts.access_tokens import AccessToken, digest_of
 from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
 from nacos_core.features.accounts.commands import EndSession
 from nacos_core.features.accounts.identity import ACCOUNT_PATHS, Identity, Password, Token, read_identity
@@ -22,24 +23,22 @@ from nacos_core.features.accounts.login_uses import ACTIVE_MS, RECHECK_MS, Login
 from nacos_core.features.accounts.overlaps import Login
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.sessions import EndedSessions
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
 from nacos_core.features.accounts.tasks.logins import Logins
+from nacos_core.features.accounts.tasks.oidc import Provider
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, Claims, TokenRefused, Tokens, read_claims
 from nacos_core.limits import KEY_BYTES_MIN
 from nacos_core.server.access_notes import LOGIN, name_subject
+from nacos_core.server.feature import Basis
+from nacos_core.system.clock import WallClock
+from nacos_core.system.services import RandomBytes
 from nacos_core.system.stalls import PASSWORD_CHECKS
 
 if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest, HttpRequest, Hub
-    from nacos_core.features.accounts.access_tokens import AccessToken
-    from nacos_core.features.accounts.state import Accounts
     from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
     from nacos_core.features.accounts.tasks.ldap import Identity as ExternalIdentity
-    from nacos_core.features.accounts.tasks.oidc import Provider
-    from nacos_core.server.feature import Basis
-    from nacos_core.system.clock import WallClock
-    from nacos_core.system.services import RandomBytes
 
     class CheckPassword(Protocol):
         """Checks a password in a thread. Returns False, and never calls ``complete``, if too many are waiting."""
@@ -85,16 +84,16 @@ class Authenticator:
     def __init__(
         self,
         *,
-        hub: "Hub",
+        hub: Hub,
         tokens: Callable[[], Tokens | None],
         checked_passwords: CheckedPasswords,
-        check_password: "CheckPassword",
-        accounts: "Accounts",
-        wall_clock: "WallClock",
+        check_password: CheckPassword,
+        accounts: Accounts,
+        wall_clock: WallClock,
         now: Callable[[], float],
-        random_bytes: "RandomBytes",
-        provider: "Provider | None" = None,
-        directory: "Directory | None" = None,
+        random_bytes: RandomBytes,
+        provider: Provider | None = None,
+        directory: Directory | None = None,
         ended: EndedSessions | None = None,
         session_seconds: int = limits.SESSION_SECONDS,
         renew_hash: Callable[[Password], None] = lambda login: None,
@@ -132,7 +131,7 @@ class Authenticator:
 
     def admit(
         self,
-        request: "HttpRequest | GrpcRequest",
+        request: HttpRequest | GrpcRequest,
         *,
         parameters: Mapping[str, str],
         refuse: Callable[[str], None],
@@ -141,7 +140,7 @@ class Authenticator:
         """Hand the request back to the core with its user, now or once the password is checked, or refuse it."""
         self._identify(request, _identity(request, parameters), partial(self._proceed, request), refuse, busy)
 
-    def admit_open(self, request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> None:
+    def admit_open(self, request: HttpRequest | GrpcRequest, parameters: Mapping[str, str]) -> None:
         """See ``Guard``."""
         proceed = partial(self._proceed, request, is_open=True)
 
@@ -151,14 +150,14 @@ class Authenticator:
 
         self._identify(request, _identity(request, parameters), proceed, pass_without_user, lambda _: proceed(""))
 
-    def note_ended_login(self, request: "HttpRequest | GrpcRequest") -> bool:
+    def note_ended_login(self, request: HttpRequest | GrpcRequest) -> bool:
         """See ``Guard``."""
         if (login := self._note_ended(request)) is not None:
             subject = name_subject(request, "a new login", user=login.user, kind="login")
             self._hub.access.note_need(subject, self._wall_clock(), is_refused=True)
         return login is not None
 
-    def build_end_session(self, request: "HttpRequest") -> EndSession:
+    def build_end_session(self, request: HttpRequest) -> EndSession:
         """Build the command that ends the session of a request. Raise ``AccountRefused`` if it has none."""
         identity = _identity(request, request.parameters)
         if isinstance(identity, Token) and (tokens := self._find_signer(identity.text)) is not None:
@@ -169,7 +168,7 @@ class Authenticator:
 
     def _identify(
         self,
-        request: "HttpRequest | GrpcRequest",
+        request: HttpRequest | GrpcRequest,
         identity: Identity,
         proceed: Callable[[str], None],
         refuse: Callable[[str], None],
@@ -246,7 +245,7 @@ class Authenticator:
             until_ms = min(until_ms, self.accounts.old_key.until_ms)
         return until_ms
 
-    def _note_use(self, request: "HttpRequest | GrpcRequest", login: Login, use: Use) -> None:
+    def _note_use(self, request: HttpRequest | GrpcRequest, login: Login, use: Use) -> None:
         use.last_ms = self._wall_clock()
         if isinstance(request, _core.GrpcRequest):
             self._hub.access.note_login(request.connection, None if use.was_refused else login.user, login.label)
@@ -255,7 +254,7 @@ class Authenticator:
         asker = request.asker
         self.uses.note(asker.application, asker.address or request.remote_ip, login, use)
 
-    def _note_ended(self, request: "HttpRequest | GrpcRequest") -> Login | None:
+    def _note_ended(self, request: HttpRequest | GrpcRequest) -> Login | None:
         """Note and return the login of a request, if it seems to have been valid once."""
         identity = _identity(request, request.parameters if isinstance(request, _core.HttpRequest) else {})
         login = None if request.is_from_tool else self._recognize(identity)
@@ -370,7 +369,7 @@ class Authenticator:
     def _list_fingerprints(self, user: str) -> list[str]:
         return list(self.accounts.list_seals(user)) or [self.accounts.fingerprint(user)]
 
-    def _start_next(self, directory: "Directory | None") -> None:
+    def _start_next(self, directory: Directory | None) -> None:
         """Give the place of a finished check to a waiting login. Its address may have reached a limit meanwhile."""
         while (attempt := self._backlogs[directory].take()) is not None:
             wait_seconds = 0.0 if attempt.has_turn else self._wait_seconds(attempt.login, attempt.address)
@@ -382,7 +381,7 @@ class Authenticator:
         for waiter in self._being_checked.pop(login):
             waiter.busy(max(LOGIN_RETRY_SECONDS, ceil(wait_seconds)))
 
-    def _start_check(self, login: Password, address: str, directory: "Directory | None") -> bool:
+    def _start_check(self, login: Password, address: str, directory: Directory | None) -> bool:
         if directory is None:
             return self._check_password(
                 login, partial(self._checked, login, address, self._list_fingerprints(login.user))
@@ -415,7 +414,7 @@ class Authenticator:
             self._renew_hash(login)
         self._answer(waiters, Login(login.user, fingerprint=matched) if matched else None)
 
-    def _checked_external(self, login: Password, address: str, result: "ExternalIdentity | Unavailable | None") -> None:
+    def _checked_external(self, login: Password, address: str, result: ExternalIdentity | Unavailable | None) -> None:
         if isinstance(result, Exception):
             self._put_off(login)
             while (attempt := self._backlogs[self._directory].take()) is not None:  # each would wait for its timeout
@@ -425,7 +424,7 @@ class Authenticator:
         self._start_next(self._directory)
         self._answer_external(self._being_checked.pop(login), result)
 
-    def _answer_external(self, waiters: list[_Waiter], result: "ExternalIdentity | None") -> None:
+    def _answer_external(self, waiters: list[_Waiter], result: ExternalIdentity | None) -> None:
         if result is None:
             self._answer(waiters, None)
             return
@@ -440,7 +439,7 @@ class Authenticator:
             else:
                 waiter.right(login)
 
-    def _find_access_token(self, identity: Identity) -> "AccessToken | None":
+    def _find_access_token(self, identity: Identity) -> AccessToken | None:
         """Return the access token that a request carries, as a token or as the password of any user."""
         match identity:
             case Token(secret) | Password(_, secret):
@@ -448,25 +447,25 @@ class Authenticator:
             case None:
                 return None
 
-    def _proceed(self, request: "HttpRequest | GrpcRequest", user: str, *, is_open: bool = False) -> None:
+    def _proceed(self, request: HttpRequest | GrpcRequest, user: str, *, is_open: bool = False) -> None:
         if user and not is_open and not request.is_from_tool:
             self._hub.access.note_first_use(name_subject(request, LOGIN, user=user), self._wall_clock())
         self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock(), is_open=is_open)
 
 
-def _is_http_application(request: "HttpRequest | GrpcRequest") -> bool:
+def _is_http_application(request: HttpRequest | GrpcRequest) -> bool:
     """Return whether a program may go on sending this request. Those that manage accounts do not."""
     return isinstance(request, _core.HttpRequest) and not (
         request.is_from_tool or request.path.startswith(ACCOUNT_PATHS)
     )
 
 
-def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
+def _identity(request: HttpRequest | GrpcRequest, parameters: Mapping[str, str]) -> Identity:
     headers = {name.lower(): value for name, value in request.headers.items()}
     return read_identity(headers, parameters, request.path if isinstance(request, _core.HttpRequest) else "")
 
 
-def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
+def make_authenticator(basis: Basis, accounts: Accounts) -> Authenticator:
     """Return the authenticator of a node."""
     settings, nursery, wall_clock = basis.settings, basis.tasks("logins"), basis.wall_clock
     logins = Logins(

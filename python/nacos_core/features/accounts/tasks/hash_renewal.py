@@ -1,19 +1,16 @@
 """Replaces password hashes of older schemes after their users have logged in."""
 
 import logging
-from typing import TYPE_CHECKING
 
 import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts import passwords
 from nacos_core.features.accounts.commands import RenewHash
+from nacos_core.features.accounts.identity import Password
 from nacos_core.features.accounts.state import Accounts
-
-if TYPE_CHECKING:
-    from nacos_core.features.accounts.identity import Password
-    from nacos_core.features.accounts.tasks.logins import Logins
-    from nacos_core.server.feature import Basis
+from nacos_core.features.accounts.tasks.logins import Logins
+from nacos_core.server.feature import Basis
 
 _logger = logging.getLogger("nacos_core")
 
@@ -21,13 +18,13 @@ _logger = logging.getLogger("nacos_core")
 class HashRenewal:
     """Writes new hashes to the log, one at a time and while no login waits."""
 
-    def __init__(self, basis: "Basis", logins: "Logins") -> None:
+    def __init__(self, basis: Basis, logins: Logins) -> None:
         self._basis, self._logins = basis, logins
         self._turn = trio.Lock()
         self._users: set[str] = set()
         """Those whose renewal has begun."""
 
-    def offer(self, login: "Password") -> None:
+    def offer(self, login: Password) -> None:
         """Renew the hash of a correct password, if it is old. After a failure it stays until the next login."""
         accounts = self._basis.state[Accounts]
         stored = accounts.password_hash(login.user) if accounts.old_key is None else None
@@ -35,7 +32,7 @@ class HashRenewal:
             self._users.add(login.user)
             self._basis.tasks("logins").start_soon(self._renew, login, stored)
 
-    async def _renew(self, login: "Password", stored: str) -> None:
+    async def _renew(self, login: Password, stored: str) -> None:
         try:
             async with self._turn:
                 await self._logins.wait_idle()

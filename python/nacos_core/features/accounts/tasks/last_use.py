@@ -1,21 +1,19 @@
 """Keeps the last use of users and access tokens over a restart. The core notes it, on each member by itself."""
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import msgspec
 import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
+from nacos_core.server.feature import Host
 
 SAVE_SECONDS: Final = 60
 _FILE: Final = "last-use.json"
 
 
-async def keep_last_uses(host: "Host") -> None:
+async def keep_last_uses(host: Host) -> None:
     """Give the core the saved times, and save its own until cancelled."""
     access, saved = host.hub.access, {}
     with suppress(OSError, *DECODING_ERRORS):

@@ -18,13 +18,12 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.attempts import CheckedPasswords
 from nacos_core.features.accounts.external import LDAP, roles_for, user_name
+from nacos_core.features.accounts.identity import Password
 from nacos_core.features.accounts.tasks.ldap_process import Answer, Question
-from nacos_core.settings import is_loopback
+from nacos_core.settings import Settings, is_loopback
 from nacos_core.system.helper_programs import HelperProgram, has_interpreter
 
 if TYPE_CHECKING:
-    from nacos_core.features.accounts.identity import Password
-    from nacos_core.settings import Settings
     from nacos_core.system.services import RandomBytes
     from nacos_core.system.supervision import Starter
 
@@ -61,10 +60,10 @@ class Directory:
 
     def __init__(
         self,
-        settings: "Settings",
+        settings: Settings,
         *,
-        nursery: "Starter",
-        random_bytes: "RandomBytes",
+        nursery: Starter,
+        random_bytes: RandomBytes,
         process_events: Callable[[], None],
     ) -> None:
         try:
@@ -88,12 +87,12 @@ class Directory:
         self._limiter = trio.CapacityLimiter(LDAP_AT_ONCE_COUNT)
         self._waiting = 0
 
-    def recall(self, login: "Password") -> tuple[Identity | None] | None:
+    def recall(self, login: Password) -> tuple[Identity | None] | None:
         """Return the remembered result of a login in a tuple, or None if there is none."""
         until, result = self._known.get(self._digests.digest(login, LDAP), (0.0, None))
         return (result,) if trio.current_time() < until else None
 
-    def check(self, login: "Password", complete: Callable[[Identity | Unavailable | None], None]) -> bool:
+    def check(self, login: Password, complete: Callable[[Identity | Unavailable | None], None]) -> bool:
         """Check a login in the background, then call ``complete``. Return False if too many logins are waiting."""
         if self._waiting >= limits.LOGINS_WAITING_MAX:
             return False
@@ -101,7 +100,7 @@ class Directory:
         self._nursery.start_soon(self._check, login, complete)
         return True
 
-    async def _check(self, login: "Password", complete: Callable[[Identity | Unavailable | None], None]) -> None:
+    async def _check(self, login: Password, complete: Callable[[Identity | Unavailable | None], None]) -> None:
         result: Identity | Unavailable | None
         try:
             result = await self._find_user(login)
@@ -118,7 +117,7 @@ class Directory:
         complete(result)
         self._process_events()
 
-    async def _find_user(self, login: "Password") -> Identity | None:
+    async def _find_user(self, login: Password) -> Identity | None:
         """Return name and roles of a user if the password is correct and a group has a role, otherwise None.
 
         Raises:
@@ -151,7 +150,7 @@ async def _ask_process(program: HelperProgram, question: Question) -> Answer:
         return Answer(problem=f"its process ended with status {ended.returncode}: {last_line}")
 
 
-def _build_question(settings: "Settings", login: "Password") -> Question:
+def _build_question(settings: Settings, login: Password) -> Question:
     address = urlsplit(settings.ldap_url)
     host = address.hostname or ""
     is_local = address.scheme == "ldap" and (host == "localhost" or is_loopback(host))

@@ -1,21 +1,19 @@
 """Verifies passwords in worker threads, with a limited number of threads and a short queue."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core import limits
+from nacos_core.features.accounts.identity import Password
 from nacos_core.features.accounts.passwords import fingerprint, make_decoy, verify_password
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tokens import Tokens
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
-
-if TYPE_CHECKING:
-    from nacos_core.features.accounts.identity import Password
-    from nacos_core.features.accounts.state import Accounts
-    from nacos_core.system.services import ThreadRunner
-    from nacos_core.system.supervision import Starter
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.supervision import Starter
 
 _MEMORY_BYTES_PER_HASH: Final = 256 * 1024 * 1024
 """A hash takes up to 16 MiB, so all of them take at most a sixteenth of the memory."""
@@ -31,11 +29,11 @@ class Logins:
     def __init__(
         self,
         *,
-        nursery: "Starter",
-        accounts: "Accounts",
+        nursery: Starter,
+        accounts: Accounts,
         process_events: Callable[[], None],
         record_wait: Callable[[float, float], None] = lambda started, ended: None,
-        run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
+        run_in_thread: ThreadRunner = trio.to_thread.run_sync,
     ) -> None:
         self._nursery = nursery
         self._accounts = accounts
@@ -49,7 +47,7 @@ class Logins:
         self._idle = trio.Event()
         self._tokens: tuple[bytes, Tokens] | None = None
 
-    def check(self, login: "Password", complete: Callable[[str], None]) -> bool:
+    def check(self, login: Password, complete: Callable[[str], None]) -> bool:
         """Check a login in the background. Return False if too many logins are waiting.
 
         ``complete`` gets the fingerprint of the matching password, which may have ended meanwhile, or an empty text.
@@ -74,7 +72,7 @@ class Logins:
             self._tokens = (administrator.token_key, Tokens(administrator.token_key))
         return None if administrator is None or self._tokens is None else self._tokens[1]
 
-    async def _check(self, login: "Password", complete: Callable[[str], None]) -> None:
+    async def _check(self, login: Password, complete: Callable[[str], None]) -> None:
         try:
             hashes, matched = self._accounts.list_hashes(login.user), ""
             # Hash for unknown users as well, so that the response time does not reveal which users exist.

@@ -2,7 +2,8 @@
 
 import base64
 import hashlib
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Mapping
+from typing import Any, Final
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 import msgspec
@@ -13,13 +14,8 @@ from nacos_core.common.text_files import NotText
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.accounts.external import OIDC, roles_for, user_name
 from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
-from nacos_core.settings import is_loopback
+from nacos_core.settings import Settings, is_loopback
 from nacos_core.system.authorities import trusting
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from nacos_core.settings import Settings
 
 OIDC_METADATA_SECONDS: Final = 3600.0
 """Time for which the description of an OpenID Connect provider is remembered."""
@@ -65,7 +61,7 @@ class Provider:
         SettingsError: the library is missing, or the file of the authority cannot be read.
     """
 
-    def __init__(self, settings: "Settings") -> None:
+    def __init__(self, settings: Settings) -> None:
         try:
             import authlib.oidc.core  # noqa: F401 - so that a missing library is reported at the start
         except ImportError:
@@ -168,7 +164,7 @@ class Provider:
             self._metadata, self._known_until = found, trio.current_time() + OIDC_METADATA_SECONDS
         return self._metadata
 
-    async def _request(self, address: str, form: "Mapping[str, str] | None" = None, authorization: str = "") -> bytes:
+    async def _request(self, address: str, form: Mapping[str, str] | None = None, authorization: str = "") -> bytes:
         """Send a GET request, or a POST request with ``form``, and return the body of the response."""
         import httpx2
 
@@ -237,7 +233,7 @@ def check_id_token(
 
 
 def identify(
-    claims: "Mapping[str, Any]", user_claim: str, groups_claim: str, mapping: "Mapping[str, str]"
+    claims: Mapping[str, Any], user_claim: str, groups_claim: str, mapping: Mapping[str, str]
 ) -> tuple[str, list[str]]:
     """Return the user name and the roles for the claims of a user.
 
@@ -260,7 +256,7 @@ def identify(
     return user, roles
 
 
-def _find_claim(claims: "Mapping[str, Any]", path: str) -> Any:
+def _find_claim(claims: Mapping[str, Any], path: str) -> Any:
     """Return a claim, or None. A dot leads into an object, unless it is part of a name such as a URL."""
     if path in claims:
         return claims[path]
@@ -272,7 +268,7 @@ def _find_claim(claims: "Mapping[str, Any]", path: str) -> Any:
     return None
 
 
-def _has_overflow(claims: "Mapping[str, Any]", name: str) -> bool:
+def _has_overflow(claims: Mapping[str, Any], name: str) -> bool:
     """Return whether the provider left out a claim because of its size, as Entra ID does above 200 groups."""
     elsewhere = claims.get("_claim_names")
     return (isinstance(elsewhere, dict) and name in elsewhere) or (name == "groups" and bool(claims.get("hasgroups")))

@@ -1,18 +1,17 @@
 """Ends expired access tokens, old passwords and logins of external users, on each node for its own connections."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from nacos_core.features.accounts.state import Accounts
-    from nacos_core.system.clock import WallClock
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.system.clock import WallClock
 
 ACCESS_TOKEN_EXPIRY_SECONDS: Final = 1.0
 """Interval for detecting expired access tokens, whose connections then get no more pushes."""
 
 
-async def run_token_expiry(*, accounts: "Accounts", wall_clock: "WallClock") -> None:
+async def run_token_expiry(*, accounts: Accounts, wall_clock: WallClock) -> None:
     """Run until cancelled."""
     while True:
         await trio.sleep(ACCESS_TOKEN_EXPIRY_SECONDS)

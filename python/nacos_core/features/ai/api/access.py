@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
@@ -17,16 +17,14 @@ from nacos_core.features.ai.kind import Actor, Kind
 from nacos_core.features.ai.ownership import is_withheld
 from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.replication.proposals import Result
 from nacos_core.server.access_notes import note_need
 from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may
 from nacos_core.server.authorization import Kind as PermissionKind
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.context import Context, Request
+from nacos_core.server.grpc_endpoint import GrpcCall
 from nacos_core.server.response_styles import EXPECTED_ERRORS
-
-if TYPE_CHECKING:
-    from nacos_core.replication.proposals import Result
-    from nacos_core.server.grpc_endpoint import GrpcCall
 
 AI_TRIES_COUNT: Final = 10
 """How often a change is retried if another client has changed the same resource in the meantime."""
@@ -178,7 +176,7 @@ class Target:
             finish(error)
             return
 
-        def complete(result: "Result") -> None:
+        def complete(result: Result) -> None:
             match result:
                 case CasMismatch() if tries_count > 1:
                     self.change(action, edit, finish, creates=creates, tries_count=tries_count - 1)
@@ -196,7 +194,7 @@ class Target:
 
     def reply_to_change(
         self,
-        call: "GrpcCall",
+        call: GrpcCall,
         action: str,
         edit: Edit,
         show: Callable[[Resource], dict[str, object]] = lambda _: {},

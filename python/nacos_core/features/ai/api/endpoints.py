@@ -7,7 +7,7 @@ the others pass their requests on. If that member is lost, a heartbeat fails, an
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 import msgspec
 import trio
@@ -23,13 +23,11 @@ from nacos_core.features.ai.api.parameters import VERSION, named
 from nacos_core.features.ai.servers import MCP
 from nacos_core.server.authorization import check_not_read_only
 from nacos_core.server.call import Call
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, POST, PUT, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, text
 from nacos_core.server.response_styles import RequestError
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
 
 MCP_HEARTBEAT_SECONDS: Final = 5
 MCP_UNHEALTHY_SECONDS: Final = 15
@@ -73,7 +71,7 @@ def find_registered(target: Target, version: str) -> Iterator[Key]:
             yield target.namespace, *servers.find_service(target.context.state, server, name)
 
 
-def register(context: "Context", publisher: int, key: Key, *addresses: Address, is_healthy: bool = True) -> None:
+def register(context: Context, publisher: int, key: Key, *addresses: Address, is_healthy: bool = True) -> None:
     """Replace the instances of a publisher in a service."""
     instances = [
         Instance(ip=each.ip, port=each.port, healthy=is_healthy, metadata=_describe(each)) for each in addresses
@@ -119,7 +117,7 @@ class _Client(msgspec.Struct):
 class _Clients:
     """The HTTP clients whose endpoints this member holds."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
         self._clients: dict[tuple[str, str], _Client] = {}
         self._spare_publishers: list[int] = []

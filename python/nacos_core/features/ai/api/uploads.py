@@ -3,7 +3,7 @@
 import copy
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import trio
 
@@ -17,14 +17,12 @@ from nacos_core.features.ai.api.parameters import MESSAGE, any_of, both
 from nacos_core.features.ai.kind import Actor, rank
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, choose_version
 from nacos_core.features.ai.state import Resource
+from nacos_core.results.ai import Status
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed, flag, text
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError
-
-if TYPE_CHECKING:
-    from nacos_core.results.ai import Status
 
 BATCH_SKILLS_COUNT_MAX: Final = 100
 

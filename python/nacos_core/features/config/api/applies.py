@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
@@ -14,14 +14,15 @@ from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.namespaces import check_id
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError
-from nacos_core.features.change_store.records import Record
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.records import Record
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items, rebase_apply
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
+from nacos_core.features.values.changes import ValueChange
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.meetings import Forecast
 from nacos_core.results.rollouts import StartedChange
@@ -33,9 +34,6 @@ from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import wants_review
 from nacos_core.server.writes import Label
-
-if TYPE_CHECKING:
-    from nacos_core.features.values.changes import ValueChange
 
 _NAMED_CONFLICTS_COUNT: Final = 10
 _ATTRIBUTE_NAMES: Final = frozenset(each.name for each in ATTRIBUTES.values())

@@ -1,11 +1,14 @@
 """Endpoints that export and import configurations as archives (protocol/semantics.md section 4.4)."""
 
 import re
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Iterator
+from typing import Final, NamedTuple
 
 from nacos_core import _core, limits
+from nacos_core._core import ConfigView
+from nacos_core.common.names import Key
 from nacos_core.domain.config import archive
-from nacos_core.domain.config.archive import ArchiveRefused
+from nacos_core.domain.config.archive import Archive, ArchivedConfig, ArchiveRefused, Found
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.domain.config.objections import object_to_omissions
 from nacos_core.domain.config.rules import check_key
@@ -22,6 +25,7 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.viewing import note_reveal
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.results.config import BulkResult, Name
@@ -36,14 +40,6 @@ from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import Parts, each_found
 from nacos_core.system import clock
 from nacos_core.system.resources import memory_bytes_max
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from nacos_core._core import ConfigView
-    from nacos_core.common.names import Key
-    from nacos_core.domain.config.archive import Archive, ArchivedConfig, Found
-    from nacos_core.features.config.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"
 
@@ -123,7 +119,7 @@ async def _export(call: Call, asked: Export, *, with_v2: bool) -> Deferred:
         await _find_finished(call, search, is_wanted=asked.is_finished) if asked.is_finished or not with_v2 else {}
     )
 
-    def find() -> "Iterator[Found]":
+    def find() -> Iterator[Found]:
         return ((*each[:3], finished.get(each[:3], each[3])) for each in each_found(search))
 
     async def parts() -> Parts:
@@ -145,11 +141,11 @@ async def _export(call: Call, asked: Export, *, with_v2: bool) -> Deferred:
     return await call.stream(headers, parts())
 
 
-async def _find_finished(call: Call, search: _core.ConfigSearch, *, is_wanted: bool) -> "dict[Key, ConfigView]":
+async def _find_finished(call: Call, search: _core.ConfigSearch, *, is_wanted: bool) -> dict[Key, ConfigView]:
     """Return the finished contents of the templates of an export. Refuse templates unless these are wanted."""
     finished = {}
 
-    def add(found: "Found") -> None:
+    def add(found: Found) -> None:
         key = found[:3]
         if not found[3].values:
             return
@@ -205,7 +201,7 @@ def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
     return asked.body, policy
 
 
-async def unpack_upload(call: Call, packed: bytes) -> "Archive":
+async def unpack_upload(call: Call, packed: bytes) -> Archive:
     """Read an archive in a worker thread. It may take an eighth of the memory, because its commands are copies."""
     bytes_max = min(limits.ARCHIVE_BYTES_MAX, memory_bytes_max() // 8)
     return await call.context.background.compute(bytes_max, archive.unpack, packed, bytes_max)
@@ -217,7 +213,7 @@ async def _import(call: Call, asked: Import) -> BulkResult:
         return await _unpack(call, asked, packed, policy)
 
 
-def build_import(call: Call, asked: Import, each: "ArchivedConfig") -> "PublishConfig":
+def build_import(call: Call, asked: Import, each: ArchivedConfig) -> PublishConfig:
     """Return the command that publishes a configuration of an archive.
 
     Raises:
@@ -253,7 +249,7 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         raise NotCopied(responses.DATA_EMPTY, f"the archive has no file named group/dataId{others}")
     commands: list[PublishConfig] = []
 
-    def add(each: "ArchivedConfig") -> None:
+    def add(each: ArchivedConfig) -> None:
         try:
             command = build_import(call, asked, each)
         except InvalidParameter as error:

@@ -5,7 +5,7 @@ from functools import partial
 
 from nacos_core.common.objections import Objection
 from nacos_core.domain.config.rules import read_message
-from nacos_core.features.change_store.commands import PartOf
+from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.replication.proposals import Result
 from nacos_core.results.changes import BulkKind

@@ -1,8 +1,9 @@
 """Endpoints that publish, describe and remove configurations (protocol/http.md sections 3, 5 and 6)."""
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import ConfigView, HttpRequest
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.domain.config.attributes import ATTRIBUTES
@@ -27,18 +28,15 @@ from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.replication.proposals import Result
 from nacos_core.server.authorization import config_reader, may_view
 from nacos_core.server.call import Call, Deferred
+from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
 from nacos_core.server.response_styles import MissingParameter, RequestError, style_of
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, RestResult, rest_result
 from nacos_core.server.streaming import each_found
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, HttpRequest
-    from nacos_core.replication.proposals import Result
-    from nacos_core.server.context import Context
 
 _WRITES_AT_ONCE_COUNT: Final = 64
 _BETA_NAMES: Final = ("beta", "betaIps")
@@ -147,7 +145,7 @@ def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
     return _publish(call, asked)
 
 
-def refuse_publication(context: "Context", request: "HttpRequest", error: NacosCoreError) -> None:
+def refuse_publication(context: Context, request: HttpRequest, error: NacosCoreError) -> None:
     """Answer a plain publication that has failed in the log."""
     route = next(each for each in publish_config.routes if each.path == request.path)
     get = request.parameters.get
@@ -250,7 +248,7 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
     search = await find_by_ids(call, "w", asked.namespace, asked.ids)
     names: list[tuple[str]] = []
 
-    def build(found: "tuple[str, str, str, ConfigView]") -> RemoveConfig:
+    def build(found: tuple[str, str, str, ConfigView]) -> RemoveConfig:
         key = found[:3]
         names.append(("/".join(key) if may_view(call.context, call.request, key) else f"id {found[3].id}",))
         return RemoveConfig(*key, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message)
@@ -292,7 +290,7 @@ def describe_config(call: Call, asked: DescribedConfig) -> Deferred:
         message=asked.message,
     )
 
-    def show(is_changed: "Result") -> bool:
+    def show(is_changed: Result) -> bool:
         if not is_changed:
             raise RequestError(404, NOT_FOUND, ABSENT)
         return True

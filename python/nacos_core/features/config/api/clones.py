@@ -1,9 +1,8 @@
 """Endpoint that clones configurations (protocol/semantics.md section 4.4)."""
 
-from typing import TYPE_CHECKING
-
 import msgspec
 
+from nacos_core._core import ConfigView
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.config.api.copies import (
     NAMESPACE_INPUT,
@@ -17,6 +16,7 @@ from nacos_core.features.config.api.copies import (
 )
 from nacos_core.features.config.api.parameters import read_scope
 from nacos_core.features.config.api.permitted import find_by_ids
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.results.config import BulkResult
@@ -27,10 +27,6 @@ from nacos_core.server.parameters import Body, Input, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import each_found
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
-    from nacos_core.features.config.commands import PublishConfig
 
 
 class ChosenConfig(msgspec.Struct):
@@ -91,7 +87,7 @@ async def _clone(call: Call, asked: Clone) -> BulkResult:
         raise NotCopied(responses.DATA_EMPTY, f"no configuration{place} has one of these ids")
     commands: list[PublishConfig] = []
 
-    def add(each: "tuple[str, str, str, ConfigView]") -> None:
+    def add(each: tuple[str, str, str, ConfigView]) -> None:
         _, group, data_id, config = each
         command = _build_clone(call, asked, chosen.pop(config.id), group, data_id, config)
         check_write(call, command)
@@ -118,8 +114,8 @@ def _decode_chosen(body: bytes) -> dict[int, ChosenConfig]:
 
 
 def _build_clone(
-    call: Call, asked: Clone, chosen: ChosenConfig, group: str, data_id: str, config: "ConfigView"
-) -> "PublishConfig":
+    call: Call, asked: Clone, chosen: ChosenConfig, group: str, data_id: str, config: ConfigView
+) -> PublishConfig:
     # Attributes that the original lacks are empty texts: they remove those of a configuration that is overwritten.
     # Its schema stays and a template is not flattened, because the request names neither.
     attributes: dict[str, str | None] = {name: value or "" for name, value in config.attributes().items()}

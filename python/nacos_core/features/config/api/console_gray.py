@@ -1,7 +1,6 @@
 """Gray releases with their rules: those of one configuration, and all of a namespace, so that none is forgotten."""
 
-from typing import TYPE_CHECKING
-
+from nacos_core._core import GrayView
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import check_same_namespace
@@ -12,9 +11,6 @@ from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
-
-if TYPE_CHECKING:
-    from nacos_core._core import GrayView
 
 
 @endpoint(GET("/nacos/v3/console/cs/config/gray/versions"), access="permission", response=list[GrayVersion])
@@ -53,7 +49,7 @@ async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[Gr
     return found
 
 
-def _describe(call: Call, key: Key, release: "GrayView") -> GrayRelease:
+def _describe(call: Call, key: Key, release: GrayView) -> GrayRelease:
     config = release.config
     return GrayRelease(
         *key,

@@ -4,14 +4,15 @@ The history of the Nacos API shows the old version for some events and the new o
 both.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core import limits
+from nacos_core._core import ConfigView, HistoryEvent
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.rules import check_key
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import VIEWED_KEY, ViewedConfig, may_read, show
@@ -25,9 +26,6 @@ from nacos_core.server.numbers import integer, read_integer
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, HistoryEvent
 
 HISTORY_SHOWN_COUNT: Final = 1000
 """Events of all configurations that the web console shows."""
@@ -83,7 +81,7 @@ async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
     found = FoundChanges([], False)
     removed: set[Key] = set()
 
-    def add(event: "HistoryEvent") -> None:
+    def add(event: HistoryEvent) -> None:
         key = event.namespace, event.group, event.data_id
         if (
             found.has_more
@@ -161,7 +159,7 @@ async def get_pair(call: Call, asked: TwoVersions) -> ChangedVersions:
     return ChangedVersions(*await show(call, key, asked.secrets, old, new, detail))
 
 
-def _find_version(call: Call, key: Key, name: str) -> "ConfigView | None":
+def _find_version(call: Call, key: Key, name: str) -> ConfigView | None:
     configs = call.context.hub.configs
     match name.partition(":"):
         case ("", "", ""):
@@ -181,11 +179,11 @@ def _find_version(call: Call, key: Key, name: str) -> "ConfigView | None":
     return found
 
 
-def _old(event: "HistoryEvent") -> "ConfigView | None":
+def _old(event: HistoryEvent) -> ConfigView | None:
     return None if event.operation == "I" else event.config
 
 
-def _describe(call: Call, event: "HistoryEvent") -> ConfigChange:
+def _describe(call: Call, event: HistoryEvent) -> ConfigChange:
     has_digests = may_read(call, (event.namespace, event.group, event.data_id))
     old, new = (_old(event), event.updated) if has_digests else (None, None)
     return ConfigChange(

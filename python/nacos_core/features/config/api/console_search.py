@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import _core, limits
+from nacos_core._core import ConfigView
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import check_same_namespace
@@ -22,8 +23,6 @@ from nacos_core.server.responses import VALIDATION
 from nacos_core.server.scans import find_readable_ids
 
 if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
-
     Found = tuple[str, str, str, ConfigView]
 
 _ORDERS: Final = ("name", "group", "type", "time", "user")
@@ -116,7 +115,7 @@ def containing(part: str) -> str:
     return part if not part or ANY in part else f"*{part}*"
 
 
-def _summary(call: Call, found: "Found") -> ConfigSummary:
+def _summary(call: Call, found: Found) -> ConfigSummary:
     namespace, group, data_id, config = found
     return ConfigSummary(
         namespace_id=namespace,

@@ -3,9 +3,9 @@
 As in Nacos, a copy that cannot be made has status 200, and the code says why.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -23,6 +23,7 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.replication.proposals import Result
 from nacos_core.results.changes import BulkKind
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
@@ -32,11 +33,6 @@ from nacos_core.server.objections import is_own_writer
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
 from nacos_core.server.review_terms import wants_review
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
-    from nacos_core.replication.proposals import Result
 
 _NOT_ATOMIC: Final = Objection(
     "not-atomic",
@@ -110,7 +106,7 @@ def check_target(call: Call, asked: CopyTarget) -> Policy:
     return policy
 
 
-def check_write(call: Call, command: "PublishConfig") -> None:
+def check_write(call: Call, command: PublishConfig) -> None:
     """Raise ``Denied`` unless the user may publish this copy."""
     check(call.context, call.request, "w", "config", (command.namespace, command.group, command.data_id))
 
@@ -119,7 +115,7 @@ async def write_copies(
     call: Call,
     kind: BulkKind,
     asked: CopyTarget,
-    commands: "list[PublishConfig]",
+    commands: list[PublishConfig],
     policy: Policy,
     objections: Sequence[Objection] = (),
 ) -> BulkResult:
@@ -156,12 +152,12 @@ async def write_copies(
 
 
 async def _join(
-    call: Call, commands: "list[PublishConfig]", policy: Policy, author: str | None
+    call: Call, commands: list[PublishConfig], policy: Policy, author: str | None
 ) -> tuple[ApplyChanges, BulkResult]:
     """Return the copies as one command, and its result. Raise ``ConfigRefused`` if the policy would stop at one."""
     whole, result = ApplyChanges([], source_user=author), BulkResult(0, 0)
 
-    def add(command: "PublishConfig") -> None:
+    def add(command: PublishConfig) -> None:
         old = call.context.hub.configs.get(*command.key)
         if old is None or policy is Policy.OVERWRITE:
             whole.changes.append(ConfigChange(replace(command, create_only=False), revision_of(old)))
@@ -194,12 +190,12 @@ def _fits_one_entry(call: Call, whole: ApplyChanges) -> bool:
     return max(sizes) <= CHANGES_BYTES_MAX
 
 
-async def _check_together(call: Call, commands: "Iterable[PublishConfig]") -> None:
+async def _check_together(call: Call, commands: Iterable[PublishConfig]) -> None:
     """Raise the refusal that a copy would get only after the earlier ones were written."""
     wanted: list[tuple[str, str, str, bytes]] = []
     templates: set[Key] = set()
 
-    def add(command: "PublishConfig") -> None:
+    def add(command: PublishConfig) -> None:
         if command.values:
             templates.add(command.key)
         elif command.key in templates and not command.create_only:
@@ -221,8 +217,8 @@ class _Runner:
         self.for_each = call.context.background.for_each
 
     async def apply_all(
-        self, commands: "Iterable[PublishConfig]", at_once_count: int, is_last: "Callable[[Result], bool]"
-    ) -> "list[Result]":
+        self, commands: Iterable[PublishConfig], at_once_count: int, is_last: Callable[[Result], bool]
+    ) -> list[Result]:
         return await self._apply(commands, at_once_count, is_last)
 
 

@@ -1,7 +1,8 @@
 """Endpoints of gray releases: the beta of Nacos (protocol/http.md sections 3 and 6), and our own for all kinds."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import GrayView
 from nacos_core.common.names import Key
 from nacos_core.domain.config.gray_terms import BETA, parse_name, rule_text
 from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, OneConfig
@@ -15,9 +16,6 @@ from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endp
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, RestResult, rest_result
-
-if TYPE_CHECKING:
-    from nacos_core._core import GrayView
 
 _BETA_ABSENT: Final = "Config is not in beta."
 _NAME: Final = converted(
@@ -159,6 +157,6 @@ def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
     return propose_stored(call, command)
 
 
-def _describe(call: Call, key: Key, found: "GrayView") -> dict[str, object]:
+def _describe(call: Call, key: Key, found: GrayView) -> dict[str, object]:
     rule = rule_text((found.name, found.priority, found.kind, found.rule))
     return describe(call.version, key, found.config) | {"grayName": found.name, "grayRule": rule}

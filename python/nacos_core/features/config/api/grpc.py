@@ -1,7 +1,7 @@
 """gRPC requests of configurations that the core does not answer itself (protocol/grpc.md section 4)."""
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core._core import GrpcRequest, find_named_attributes
 from nacos_core.common.names import namespace_of
@@ -14,12 +14,10 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.gray import refuse_own_rules, refuse_unused
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import author_of, check, config_reader
+from nacos_core.server.context import Context
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import CONFIG_ABSENT
 from nacos_core.server.parameters import read_flag
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
 
 _FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
 """Names of attributes in commands, by their names in requests."""
@@ -89,7 +87,7 @@ def _hide_usage(call: GrpcCall, namespace: str, error: NacosCoreError) -> Except
     return hide_usage(config_reader(call.context, call.request), namespace, error)
 
 
-def refuse_publication(context: "Context", request: GrpcRequest, error: NacosCoreError) -> None:
+def refuse_publication(context: Context, request: GrpcRequest, error: NacosCoreError) -> None:
     """Answer a plain publication that has failed in the log."""
     call, asked = publish_config.begin(context, request)
     call.fail(_hide_usage(call, namespace_of(asked.tenant), error))

@@ -1,9 +1,10 @@
 """Endpoints of the history of configurations (protocol/http.md sections 3, 5 and 6), and our own to roll back."""
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core import _core, limits
+from nacos_core._core import ConfigView, HistoryEvent
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.gray_terms import rule_text
@@ -25,9 +26,6 @@ from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Page, page
 from nacos_core.server.streaming import Parts
 from nacos_core.system import clock
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, HistoryEvent
 
 CONFIG_LIST_PART_COUNT: Final = 256
 """Configurations in one part of a complete list."""
@@ -226,7 +224,7 @@ async def compare_events(call: Call, asked: Difference) -> str:
     return await call.compute(len(before) + len(after), compare, before, after, old_name, new_name)
 
 
-def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":
+def require_event(call: Call, key: Key, id: int) -> HistoryEvent:
     """Return an event of a configuration. Raise ``RequestError`` if there is none, or if it is one of another.
 
     An event that the user may not read is reported like one that does not exist.
@@ -241,7 +239,7 @@ def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":
     raise RequestError(404, responses.NOT_FOUND, f"certain config history for nid = {id} not exist")
 
 
-def _describe(call: Call, event: "HistoryEvent") -> dict[str, object]:
+def _describe(call: Call, event: HistoryEvent) -> dict[str, object]:
     config = event.config
     common = {
         "id": str(event.id),
@@ -275,11 +273,11 @@ def _describe(call: Call, event: "HistoryEvent") -> dict[str, object]:
     }
 
 
-def _message(event: "HistoryEvent") -> dict[str, object]:
+def _message(event: HistoryEvent) -> dict[str, object]:
     return {"changeMessage": event.message or None}
 
 
-def _describe_whole(call: Call, event: "HistoryEvent") -> dict[str, object]:
+def _describe_whole(call: Call, event: HistoryEvent) -> dict[str, object]:
     newer = {"schema": event.config.schema, **_message(event)} if call.version == 3 else {}
     return _describe(call, event) | {
         **newer,
@@ -290,7 +288,7 @@ def _describe_whole(call: Call, event: "HistoryEvent") -> dict[str, object]:
     }
 
 
-def _side(name: str, info_name: str, config: "ConfigView | None") -> dict[str, object]:
+def _side(name: str, info_name: str, config: ConfigView | None) -> dict[str, object]:
     return {
         f"{name}Md5": config.md5 if config is not None else "",
         f"{name}Content": config.content.decode() if config is not None else "",
@@ -299,11 +297,11 @@ def _side(name: str, info_name: str, config: "ConfigView | None") -> dict[str, o
     }
 
 
-def _gray_name(event: "HistoryEvent") -> str:
+def _gray_name(event: HistoryEvent) -> str:
     return "" if event.gray is None else event.gray[0]
 
 
-def _further_attributes(config: "ConfigView", event: "HistoryEvent | None" = None) -> str:
+def _further_attributes(config: ConfigView, event: HistoryEvent | None = None) -> str:
     """Return further attributes as a JSON text."""
     attributes = config.attributes()
     info = dict.fromkeys(_INFO_ORDER) | {

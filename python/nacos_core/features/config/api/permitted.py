@@ -1,26 +1,22 @@
 """Searches and errors that reveal nothing about configurations that the user may not read (docs/reference/users.md)."""
 
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 from nacos_core import _core
+from nacos_core._core import ConfigView
 from nacos_core.common.objections import Objection
 from nacos_core.errors import ConfigRefused, Denied, NacosCoreError, OverQuota, QuotaLevel
+from nacos_core.features.config.commands import PublishConfig, RollbackConfig
 from nacos_core.features.config.error_redaction import NO_DETAILS, hide_usage
+from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.formats.validation.schema import is_schema
 from nacos_core.server.authorization import ANY, REFUSED, Action, check, config_reader, may
+from nacos_core.server.call import Call, Deferred
 from nacos_core.server.objections import Doubted
 from nacos_core.server.streaming import each_found
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
-    from nacos_core._core import ConfigView
-    from nacos_core.features.config.commands import PublishConfig, RollbackConfig
-    from nacos_core.features.config.gray_commands import PromoteGray
-    from nacos_core.server.call import Call, Deferred
-
-
-async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: set[int]) -> _core.ConfigSearch:
+async def find_by_ids(call: Call, action: Action, namespace: str | None, ids: set[int]) -> _core.ConfigSearch:
     """Return the configurations with these ids in a namespace, or in all (None).
 
     Unknown ids are ignored only if the user has the permission for everything that was searched. Other users get the
@@ -36,7 +32,7 @@ async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: 
         return search
     rest_count = len(ids)
 
-    def count(each: "tuple[str, str, str, ConfigView]") -> None:
+    def count(each: tuple[str, str, str, ConfigView]) -> None:
         nonlocal rest_count
         rest_count -= may(context, request, action, "config", each[:3])
 
@@ -48,10 +44,10 @@ async def find_by_ids(call: "Call", action: Action, namespace: str | None, ids: 
 
 
 def propose_stored(
-    call: "Call",
-    command: "PromoteGray | PublishConfig | RollbackConfig",
-    explain: "Callable[[NacosCoreError], Exception]" = lambda error: error,
-) -> "Deferred":
+    call: Call,
+    command: PromoteGray | PublishConfig | RollbackConfig,
+    explain: Callable[[NacosCoreError], Exception] = lambda error: error,
+) -> Deferred:
     """Publish a content that is already stored, and answer with its MD5: an empty one if the user may not read it.
 
     Raises:

@@ -1,21 +1,18 @@
 """Plain publications, whose commands the core has built. They go to the log in batches."""
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from nacos_core._core import GrpcRequest, Publications
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.api import changes, grpc
 from nacos_core.formats.content_types import TYPE_ALIASES, TYPES
+from nacos_core.replication.proposals import Result
+from nacos_core.server.feature import Host
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.writes import PlainWrites
 
-if TYPE_CHECKING:
-    from nacos_core.replication.proposals import Result
-    from nacos_core.server.feature import Host
 
-
-def take_plain_publications(host: "Host") -> None:
+def take_plain_publications(host: Host) -> None:
     """Ask the core for batches, if every step of the way to the log can check them."""
     if not host.context.writes.takes_batches:
         return
@@ -28,11 +25,11 @@ def take_plain_publications(host: "Host") -> None:
     )
 
 
-def _publish(host: "Host", publications: Publications) -> None:
+def _publish(host: Host, publications: Publications) -> None:
     context, numbers = host.context, range(len(publications))
     confirm = context.hub.connections.confirm_publication
 
-    def answer(number: int, result: "Result") -> None:
+    def answer(number: int, result: Result) -> None:
         if not isinstance(result, NacosCoreError):
             confirm(publications, number)
         elif isinstance(request := publications.request(number), GrpcRequest):

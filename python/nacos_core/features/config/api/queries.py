@@ -3,8 +3,9 @@
 The core answers most of these requests itself. Here come those for absent configurations, and linearizable reads.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from nacos_core._core import ConfigView, GrayView
 from nacos_core.common.names import Key
 from nacos_core.domain.config.rules import check_key, check_new_key
 from nacos_core.features.config.api.parameters import (
@@ -22,9 +23,6 @@ from nacos_core.server.endpoint import ADMIN, CLIENT, GET, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, text
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Reply
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, GrayView
 
 _ABSENT_V1: Final = Reply(404, responses.JSON_UTF8, b"config data not exist\n")
 _ABSENT_V3: Final = Reply(200, responses.JSON, responses.failure(responses.NOT_FOUND))
@@ -77,7 +75,7 @@ def get_config_for_client(call: Call, asked: ClientReadConfig) -> Reply | Deferr
     return _reply_config(call, asked, _ABSENT_V3)
 
 
-def _select(call: Call, asked: ReadConfig) -> "tuple[ConfigView, GrayView | None] | None":
+def _select(call: Call, asked: ReadConfig) -> tuple[ConfigView, GrayView | None] | None:
     return call.context.hub.configs.get_for_client(
         *asked.key, client_ip=call.request.client_ip, tag=asked.tag or asked.client_tag, by_tag=bool(asked.tag)
     )
@@ -122,7 +120,7 @@ def get_config_v2(call: Call, asked: ReadConfig) -> Reply | Deferred:
     return DEFERRED
 
 
-def _headers(config: "ConfigView", release: "GrayView | None") -> responses.Headers:
+def _headers(config: ConfigView, release: GrayView | None) -> responses.Headers:
     from email.utils import formatdate  # slow to import, and few clients use this API
 
     hit: responses.Headers = ()

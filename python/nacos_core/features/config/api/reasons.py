@@ -1,7 +1,7 @@
 """Chooses the secrets that are hidden in the reasons of one reporter."""
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core.common.names import Key
 from nacos_core.domain.config.reports import REASON_CHARACTERS_MAX
@@ -10,10 +10,8 @@ from nacos_core.features.config.receivers import find_served
 from nacos_core.features.config.templates.value_uses import list_stored_references
 from nacos_core.features.values.state import Value, Values
 from nacos_core.server.authorization import ANY, may
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request
+from nacos_core.server.context import Context
+from nacos_core.server.writes import Request
 
 _OF_OTHER_VERSION: Final = "(hidden, because this version is not served and may have secrets)"
 
@@ -21,7 +19,7 @@ _OF_OTHER_VERSION: Final = "(hidden, because this version is not served and may 
 class ReasonFilter:
     """Hides the secrets of a namespace that the sender of a request gets. Others would let it test guesses."""
 
-    def __init__(self, context: "Context", request: "Request", namespace: str) -> None:
+    def __init__(self, context: Context, request: Request, namespace: str) -> None:
         self._context, self._request, self._namespace = context, request, namespace
 
     def hide(self, key: Key, md5: str, reason: str) -> str:
@@ -37,7 +35,7 @@ class ReasonFilter:
         own = used - self._obtainable.keys()
         return (self._build_masks(own) if own else self._common_masks).hide(reason, REASON_CHARACTERS_MAX)
 
-    def _build_masks(self, own: set[str]) -> "ReasonMasks":
+    def _build_masks(self, own: set[str]) -> ReasonMasks:
         """Return the masks for the obtainable secrets, and for those among the values of one configuration."""
         values = self._context.state[Values]
         secrets = [each for each in map(values.get, own) if each is not None and each.is_secret]
@@ -45,7 +43,7 @@ class ReasonFilter:
         return ReasonMasks([*secrets, *self._obtainable.values()], tried, self._namespace)
 
     @cached_property
-    def _common_masks(self) -> "ReasonMasks":
+    def _common_masks(self) -> ReasonMasks:
         return self._build_masks(set())
 
     @cached_property

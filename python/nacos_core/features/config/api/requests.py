@@ -4,10 +4,9 @@ The parameters of beta and tag releases, and those of our own gray releases, tur
 (docs/reference/gray.md).
 """
 
-from typing import TYPE_CHECKING
-
 import msgspec
 
+from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.config.gray_terms import Terms, tag_name
 from nacos_core.features.config import gray
@@ -17,12 +16,9 @@ from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import check
 from nacos_core.server.context import Context
 
-if TYPE_CHECKING:
-    from nacos_core._core import GrpcRequest, HttpRequest
-
 
 def admit_publication(
-    context: Context, request: "HttpRequest | GrpcRequest", command: PublishConfig, terms: Terms | None
+    context: Context, request: HttpRequest | GrpcRequest, command: PublishConfig, terms: Terms | None
 ) -> PublishConfig | PublishGray:
     """Check the user's right to a publication. Return it, or the gray release that gives its content to some clients.
 
@@ -49,7 +45,7 @@ def admit_publication(
 
 def build_remove_command(
     context: Context,
-    request: "HttpRequest | GrpcRequest",
+    request: HttpRequest | GrpcRequest,
     key: tuple[str | None, str, str],
     tag: str,
     user: str | None,

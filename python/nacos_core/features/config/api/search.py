@@ -1,10 +1,11 @@
 """Endpoints that search configurations and show all attributes of one (protocol/http.md sections 3, 5 and 6)."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core import _core, limits
+from nacos_core._core import ConfigView
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.rules import check_key
@@ -17,9 +18,6 @@ from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, TEXT, VALIDATION, Page, Reply, RestResult, page, rest_result
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
 
 CONFIG_SEARCH_TAGS_COUNT_MAX: Final = 20
 """Tags in one search. Each is compared with the tags of every configuration."""
@@ -185,14 +183,14 @@ def get_attributes(call: Call, asked: OneConfig) -> RestResult[dict[str, object]
     return rest_result({name: described[name] for name in _CATALOG})
 
 
-def _require(call: Call, key: Key) -> "ConfigView":
+def _require(call: Call, key: Key) -> ConfigView:
     config = call.context.hub.configs.get(*key)
     if config is None:
         raise RequestError(404, NOT_FOUND, ABSENT)
     return config
 
 
-def describe(version: int, key: Key, config: "ConfigView") -> dict[str, object]:
+def describe(version: int, key: Key, config: ConfigView) -> dict[str, object]:
     """Return all attributes of a configuration under the names of an API version."""
     namespace, group, data_id = key
     described: dict[str, object] = {

@@ -3,10 +3,11 @@
 A route opts in to viewers with ``VIEWED_KEY``. It must then send contents only through ``show``, and no MD5.
 """
 
-from typing import TYPE_CHECKING, Final, Literal, cast
+from typing import Final, Literal, cast
 
 import msgspec
 
+from nacos_core._core import ConfigView
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.rules import check_key
@@ -20,9 +21,6 @@ from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed, converted
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-
-if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
 
 Secrets = Literal["", "hide", "reveal"]
 
@@ -68,7 +66,7 @@ def find_known_secrets(call: Call, namespace: str) -> frozenset[str]:
     return call.context.state[Values].secret_texts(namespace)
 
 
-def describe_version(config: "ConfigView") -> ConfigVersion:
+def describe_version(config: ConfigView) -> ConfigVersion:
     """Return a version with its plain content."""
     values = config.attributes()
     attributes = {each.name: values[name] or "" for name, each in ATTRIBUTES.items()}
@@ -91,7 +89,7 @@ def note_reveal(call: Call, key: Key, detail: str = "") -> None:
 
 
 async def show(
-    call: Call, key: Key, secrets: Secrets, old: "ConfigView | None", new: "ConfigView | None", detail: str = ""
+    call: Call, key: Key, secrets: Secrets, old: ConfigView | None, new: ConfigView | None, detail: str = ""
 ) -> tuple[ConfigVersion | None, ConfigVersion | None]:
     """Return two versions as the user may see them. The new one marks the hidden secrets that differ.
 

@@ -9,10 +9,10 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
-    from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
     from nacos_core.server.writes import PlainWrites, Request, Write
 
@@ -27,16 +27,16 @@ class _Suspect(NamedTuple):
     edit: ConfigEdit
     content: bytes
     type: str
-    old: "ConfigView"
+    old: ConfigView
 
 
 class MaskGuard:
     """Holds a write with asterisks while a worker thread compares it with the stored versions."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: "Write") -> bool:
+    def check(self, write: Write) -> bool:
         """Pass a write on unless it may have a mask.
 
         Raises:
@@ -49,13 +49,13 @@ class MaskGuard:
             return True
         return self._context.writes.hold(write, partial(self._refuse_losses, suspects))
 
-    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """Raise ``ConfigRefused`` if any part of a bulk write would replace a secret."""
         suspects: list[_Suspect] = []
         await self._context.background.for_each(writes, lambda each: suspects.extend(self._find_suspects(each.command)))
         await self._refuse_losses(suspects)
 
-    def _find_suspects(self, command: "Command") -> list[_Suspect]:
+    def _find_suspects(self, command: Command) -> list[_Suspect]:
         state, suspects = self._context.state, []
         for edit in find_config_edits(command, state):
             new = edit.new_version(state.hub.configs)
@@ -77,7 +77,7 @@ class MaskGuard:
                 )
 
 
-def lacks_masks(batch: "PlainWrites") -> bool:
+def lacks_masks(batch: PlainWrites) -> bool:
     """See ``Step.passes_batch``."""
     return not batch.publications.contains(_MASK)
 

@@ -5,7 +5,6 @@ Only the node that receives a write objects to it. Members apply the log as it i
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING
 
 from nacos_core._core import HttpRequest
 from nacos_core.common.names import DEFAULT_NAMESPACE
@@ -25,13 +24,11 @@ from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.values.objections import object_to_value
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation.schema import explain_unenforced, is_schema
+from nacos_core.replication.commands import Command
 from nacos_core.server.authorization import may_enter, may_view
+from nacos_core.server.context import Context
 from nacos_core.server.objections import is_own_writer
-
-if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
-    from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request, Write
+from nacos_core.server.writes import Request, Write
 
 
 def _is_questioned(write: Write) -> bool:

@@ -5,14 +5,14 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.features.change_store.commands import PartOf
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.commands import PartOf
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import RemoveGray
 from nacos_core.features.config.orphans import attribute, build_endings, has_removal
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.gray_commands import RemoveGray
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.context import Context
     from nacos_core.server.receipts import Request
@@ -24,12 +24,12 @@ _logger = logging.getLogger(__name__)
 class OrphanRemover:
     """The step of the stage ``orphans``. It reads the history, so it needs no list of the commands that remove."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
         self._writes = context.writes
         self._configs = context.hub.configs
 
-    def watch(self, write: "Write") -> bool:
+    def watch(self, write: Write) -> bool:
         """Delay the result of a write until its orphans have ended. It becomes ``OutcomeUnknown`` if one remains."""
         command, configs = write.command, self._configs
         if type(command) is PublishConfig and not (configs.gray_count() and configs.grays(*command.key)):
@@ -38,7 +38,7 @@ class OrphanRemover:
         return True
 
     def _follow_up(
-        self, command: "Command", request: "Request | None", complete: "Complete", after_id: int, result: "Result"
+        self, command: Command, request: Request | None, complete: Complete, after_id: int, result: Result
     ) -> None:
         if isinstance(result, NacosCoreError) or not self._configs.gray_count():
             complete(result)
@@ -51,7 +51,7 @@ class OrphanRemover:
         if isinstance(removal, RemoveConfig) and not has_removal(self._configs, removal.key, after_id):
             own_name = self._context.name_action()  # there was no formal version, so the endings are the whole change
 
-        def note(ending: "RemoveGray", outcome: "Result") -> None:
+        def note(ending: RemoveGray, outcome: Result) -> None:
             nonlocal waiting_count, result
             release = f"the gray release {ending.name} of the removed {'/'.join(ending.key)}"
             if isinstance(outcome, NacosCoreError):
@@ -73,7 +73,7 @@ class OrphanRemover:
                 part = attribute(self._configs, each)
             self._writes.propose_as("consequence", part, partial(note, each))
 
-    def _add_to_receipt(self, request: "Request | None", name: str) -> None:
+    def _add_to_receipt(self, request: Request | None, name: str) -> None:
         if (draft := self._writes.receipts.find(request)) is not None:
             record = self._context.state[ChangeStore].find(name)
             draft.changes[record.id if record else ""] = "done"

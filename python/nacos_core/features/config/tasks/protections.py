@@ -1,5 +1,6 @@
 """The step of the stage ``protections``."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import CommandRefused, ConfigRefused
@@ -7,8 +8,6 @@ from nacos_core.features.config.edits import ConfigEdit, check_fillings, find_co
 from nacos_core.features.config.protections import check_protections
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
     from nacos_core.server.writes import Request, Write
@@ -17,18 +16,18 @@ if TYPE_CHECKING:
 class Protections:
     """Refuses writes that would remove the encryption or the schema of a configuration."""
 
-    def __init__(self, state: "StateMachine", background: "Background") -> None:
+    def __init__(self, state: StateMachine, background: Background) -> None:
         self._state = state
         self._background = background
 
-    def check(self, write: "Write") -> bool:
+    def check(self, write: Write) -> bool:
         """Raise ``ConfigRefused`` if a write would remove a protection."""
         for edit in find_config_edits(write.command, self._state):
             if lost := check_protections(self._state.hub, edit):
                 raise lost
         return True
 
-    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """Refuse a bulk write as a whole. The log would refuse a part only after others were written.
 
         Raises:
@@ -36,7 +35,7 @@ class Protections:
         """
         await self._background.for_each(writes, self._check_part)
 
-    def _check_part(self, write: "Write") -> None:
+    def _check_part(self, write: Write) -> None:
         command = write.command.unwrap()  # in a protected namespace, it has got a permit
         if not isinstance(command, ConfigEdit):  # an apply is one command, and fills in its own edits
             self.check(write)

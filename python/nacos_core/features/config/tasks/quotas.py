@@ -2,21 +2,18 @@
 
 import logging
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
 
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import DiskFull, NacosCoreError
 from nacos_core.features.config.quota_commands import SetQuotaDefaults
-from nacos_core.features.config.quotas import QuotaDefaults
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.raft.replica import Replica
-    from nacos_core.features.config.quotas import Quotas
-    from nacos_core.replication.proposals import Proposer
-    from nacos_core.settings import Settings
-    from nacos_core.system.supervision import Starter
+from nacos_core.features.config.quotas import QuotaDefaults, Quotas
+from nacos_core.replication.proposals import Proposer
+from nacos_core.settings import Settings
+from nacos_core.system.supervision import Starter
 
 QUOTA_CHECK_SECONDS: Final = 1.0
 """Interval at which a leader compares its settings with the stored quotas."""
@@ -28,7 +25,7 @@ _logger = logging.getLogger(__name__)
 class QuotaSettings:
     """The default quotas in the settings of this node."""
 
-    def __init__(self, settings: "Settings", quotas: "Quotas", writes: "Proposer", replica: "Replica") -> None:
+    def __init__(self, settings: Settings, quotas: Quotas, writes: Proposer, replica: Replica) -> None:
         self._wanted = QuotaDefaults(
             settings.config_quota,
             settings.config_quota_cluster,
@@ -39,7 +36,7 @@ class QuotaSettings:
         self._writes = writes
         self._replica = replica
 
-    async def start(self, nursery: "Starter") -> None:
+    async def start(self, nursery: Starter) -> None:
         """Apply the quotas. A single node waits for this before it serves clients; a cluster member does not."""
         if self._replica.machine.is_alone:
             with suppress(DiskFull):  # the settings take effect once there is space

@@ -4,7 +4,7 @@ A running application often ignores such a version and stays healthy. Its next s
 """
 
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import trio
 from msgspec.structs import replace
@@ -14,16 +14,14 @@ from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator
+from nacos_core.features.values.filling import Filler
 from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.formats.validation.slips import find_slip
 from nacos_core.server.authorization import may_view
-
-if TYPE_CHECKING:
-    from nacos_core.features.values.filling import Filler
-    from nacos_core.server.context import Context, Request
+from nacos_core.server.context import Context, Request
 
 
 class _Planned(NamedTuple):

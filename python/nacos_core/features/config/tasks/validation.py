@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -27,12 +27,10 @@ from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
 from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, is_schema
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
-    from nacos_core.server.writes import Request, Write
-    from nacos_core.system.services import OpenProcess
+from nacos_core.server.writes import Request, Write
+from nacos_core.system.services import OpenProcess
 
 SCHEMA_ANSWER_SECONDS: Final = 15.0
 """Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
@@ -58,7 +56,7 @@ Check = Callable[["SchemaProcess"], Awaitable[NacosCoreError | None]]
 class SchemaProcess(KeptProcess):
     """A validation process."""
 
-    def __init__(self, open_process: "OpenProcess") -> None:
+    def __init__(self, open_process: OpenProcess) -> None:
         super().__init__(protocol.load_program(), open_process, protocol.SCHEMA_CPU_SECONDS)
 
     async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
@@ -95,9 +93,9 @@ class ContentValidator:
     def __init__(
         self,
         strictness: Strictness,
-        state: "StateMachine",
+        state: StateMachine,
         process_events: Callable[[], None],
-        open_process: "OpenProcess",
+        open_process: OpenProcess,
     ) -> None:
         self._strictness = strictness
         self._state, self._hub = state, state.hub
@@ -105,7 +103,7 @@ class ContentValidator:
         self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
         self._is_stopped = False
 
-    def check(self, write: "Write") -> bool:
+    def check(self, write: Write) -> bool:
         """Hold a write until its contents are checked. An invalid one ends it with ``ConfigRefused``.
 
         Raises:
@@ -141,13 +139,13 @@ class ContentValidator:
                 return None
         return plan_check(self._hub, edit, filler)
 
-    def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
+    def _check_protections(self, edits: Sequence[ConfigEdit]) -> ConfigRefused | None:
         for each in edits:
             if lost := check_protections(self._hub, each):
                 return lost
         return None
 
-    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """Validate a bulk write, which starts only if all its contents are valid.
 
         Raises:
@@ -163,7 +161,7 @@ class ContentValidator:
             return
         raise _too_slow()
 
-    def _find_edits(self, writes: "Sequence[Write]") -> Iterator[tuple[ConfigEdit, Filler]]:
+    def _find_edits(self, writes: Sequence[Write]) -> Iterator[tuple[ConfigEdit, Filler]]:
         for write in writes:
             filler = find_filler(write.command, self._state)
             yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))

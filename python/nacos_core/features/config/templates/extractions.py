@@ -23,7 +23,7 @@ _RETIRED_BYTES_MIN: Final = 4
 class Suspect(NamedTuple):
     """A version that lacks references of the latest one."""
 
-    event: "HistoryEvent"
+    event: HistoryEvent
     secret_texts: frozenset[str]
     """Of the secrets that it does not refer to."""
 
@@ -38,7 +38,7 @@ class Suspect(NamedTuple):
             )
 
 
-def find_suspect(state: "StateMachine", event: "HistoryEvent", *, may_read: bool) -> Suspect | None:
+def find_suspect(state: StateMachine, event: HistoryEvent, *, may_read: bool) -> Suspect | None:
     """Return the version of an event if the rollback to it needs a check.
 
     Args:
@@ -56,7 +56,7 @@ def find_suspect(state: "StateMachine", event: "HistoryEvent", *, may_read: bool
     return Suspect(event, frozenset(_list_texts_known_in(event.namespace, secrets) if may_read else ()))
 
 
-def _find_latest(state: "StateMachine", key: Key) -> "ConfigView | None":
+def _find_latest(state: StateMachine, key: Key) -> ConfigView | None:
     """Return the formal version, or the last one of a removed configuration."""
     if (present := state.hub.configs.get(*key)) is not None:
         return present
@@ -72,7 +72,7 @@ def _list_texts_known_in(namespace: str, values: list[Value]) -> Iterator[str]:
                 yield each.text
 
 
-def find_retired(state: "StateMachine", command: ApplyChanges, edit: ConfigEdit) -> list[str]:
+def find_retired(state: StateMachine, command: ApplyChanges, edit: ConfigEdit) -> list[str]:
     """Return the secrets of a template whose earlier texts an undo would put into it, instead of references to them."""
     current, values = state.hub.configs.get(*edit.key), state[Values]
     if current is None or not current.values or not isinstance(edit, PublishConfig):

@@ -1,7 +1,7 @@
 """Finds the values that templates use, and the secrets among them that a user may not put into a configuration."""
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 from nacos_core.common.names import Key
 from nacos_core.features.config.change_sets import find_filler
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
     from nacos_core.replication.state_machine import StateMachine
 
-May: TypeAlias = Callable[[Literal["r", "u"], Literal["config", "value"], Key], bool]
+type May = Callable[[Literal["r", "u"], Literal["config", "value"], Key], bool]
 """Returns whether a user has a right."""
 
 
@@ -26,18 +26,18 @@ def list_references(key: Key, content: bytes, type: str) -> list[str]:
     return list(dict.fromkeys(reference_of(namespace or key[0], name) for namespace, name in references))
 
 
-def list_stored_references(key: Key, version: "ConfigView", default_type: str = "") -> list[str]:
+def list_stored_references(key: Key, version: ConfigView, default_type: str = "") -> list[str]:
     """Return the same for a stored version, which may be plain. A gray release may lack a type of its own."""
     return list_references(key, version.content, version.type or default_type) if version.values else []
 
 
-def list_new_references(configs: "Configs", edit: ConfigEdit) -> list[str]:
+def list_new_references(configs: Configs, edit: ConfigEdit) -> list[str]:
     """Return the same for the version that an edit would give to clients."""
     new = edit.new_version(configs)
     return [] if new is None or not new.is_template else list_references(edit.key, new.content, new.type)
 
 
-def find_forbidden(state: "StateMachine", command: Command, may: May) -> Iterator[Value | None]:
+def find_forbidden(state: StateMachine, command: Command, may: May) -> Iterator[Value | None]:
     """Yield for each part of a command the first secret that it adds without the right ``u``, or None.
 
     The parts of an approval are left out: they are checked with the rights of their author.
@@ -58,7 +58,7 @@ def explain_forbidden(user: str | None, secret: Value) -> str:
     return f"'{user}' needs the right 'u' on {secret.namespace}:*:value/{secret.name} to refer to this secret"
 
 
-def _find_in_edit(configs: "Configs", edit: ConfigEdit, filler: Filler, may: May) -> Value | None:
+def _find_in_edit(configs: Configs, edit: ConfigEdit, filler: Filler, may: May) -> Value | None:
     readable = None
     for reference in list_new_references(configs, edit):
         if (value := filler.find(reference, edit.namespace)) is None:
@@ -70,7 +70,7 @@ def _find_in_edit(configs: "Configs", edit: ConfigEdit, filler: Filler, may: May
     return None
 
 
-def _find_readable(configs: "Configs", edit: ConfigEdit, may: May) -> set[str]:
+def _find_readable(configs: Configs, edit: ConfigEdit, may: May) -> set[str]:
     """Return the values that the user gets already, from the stored versions that an edit replaces."""
     replaced = edit.replaced_versions(configs) if may("r", "config", edit.key) else []
     return {reference for each in replaced for reference in list_stored_references(edit.key, each)}

@@ -5,8 +5,8 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.features.review.state import Reviews
 from nacos_core.server.authorization import ANY, Action, Kind, may, may_enter
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

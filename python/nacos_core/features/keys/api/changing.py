@@ -14,7 +14,7 @@ from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, describe_items
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.error_redaction import hide_usage

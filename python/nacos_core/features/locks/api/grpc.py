@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import msgspec
 
@@ -13,12 +13,10 @@ from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLoc
 from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
+from nacos_core.replication.proposals import Result
 from nacos_core.server.authorization import check_not_read_only, is_administrator
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
-
-if TYPE_CHECKING:
-    from nacos_core.replication.proposals import Result
 
 _REASONS: Final = {
     "taken": "Lock is held by another owner",
@@ -83,7 +81,7 @@ class _Operation:
             return
         remember = self._acquisitions.begin(*self._acquired)
 
-        def finish(result: "Result") -> None:
+        def finish(result: Result) -> None:
             if isinstance(result, NacosCoreError):
                 remember(NOT_KNOWN if isinstance(result, OutcomeUnknown) else None)
             else:
@@ -99,7 +97,7 @@ class _Operation:
             return
         claimant = self._claimant()
 
-        def finish(result: "Result") -> None:
+        def finish(result: Result) -> None:
             if is_outage(result):
                 self._outages.hand_back(self._name, claimant)
             self._answer(result, _NOT_OWN)
@@ -110,7 +108,7 @@ class _Operation:
         """Set the end of the lease anew."""
         claimant, held_ms = self._claimant(), rules.lease_ms(self._lock.expired_time)
 
-        def finish(result: "Result") -> None:
+        def finish(result: Result) -> None:
             if is_outage(result) and not self._context.standing.is_serving:
                 # After this response, clients repeat the request at another member.
                 fail(self._context, self._call.request, ERROR_RESPONSE, UNREGISTERED, str(result))
@@ -189,13 +187,13 @@ class _Operation:
     def _request_id(self) -> str:
         return rules.request_id(self._call.request_id)
 
-    def _answer(self, result: "Result", taken: str = _REASONS["taken"]) -> None:
+    def _answer(self, result: Result, taken: str = _REASONS["taken"]) -> None:
         if isinstance(result, NacosCoreError):
             self._call.fail(result)
         else:
             self._call.answer(**self._show(result, taken))
 
-    def _show(self, result: "Result", taken: str = _REASONS["taken"]) -> dict[str, object]:
+    def _show(self, result: Result, taken: str = _REASONS["taken"]) -> dict[str, object]:
         verdict = _verdict_of(result)
         fields: dict[str, object] = {"result": verdict.status == "done"}
         if verdict.token:

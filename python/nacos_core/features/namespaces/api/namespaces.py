@@ -1,12 +1,15 @@
 """Endpoints of namespaces (protocol/http.md sections 5, 6.2, 6.3 and 7)."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain import namespaces as rules
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.namespaces.commands import UpdateNamespace
 from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.features.namespaces.state import Namespace
 from nacos_core.features.values.state import Values
+from nacos_core.replication.proposals import Result
 from nacos_core.results.namespaces import NamespaceDetail
 from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
@@ -15,11 +18,6 @@ from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, gi
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import RestResult, rest_result
 from nacos_core.server.scans import find_readable_ids
-
-if TYPE_CHECKING:
-    from nacos_core.features.namespaces.commands import UpdateNamespace
-    from nacos_core.features.namespaces.state import Namespace
-    from nacos_core.replication.proposals import Result
 
 _GLOBAL: Final = 0
 _CUSTOM: Final = 1
@@ -133,7 +131,7 @@ def create_custom_namespace(call: Call, asked: NewCustomNamespace) -> Deferred:
 def _create(call: Call, asked: NewNamespace) -> Deferred:
     command = call.context.own(NamespaceService).build_create(asked.id, asked.name, asked.description)
 
-    def show(is_created: "Result") -> bool:
+    def show(is_created: Result) -> bool:
         if not is_created:
             raise rules.exists(command.namespace)
         return True
@@ -157,7 +155,7 @@ class ChangedNamespace(Parameters):
 def update_namespace(call: Call, asked: ChangedNamespace) -> Deferred:
     """Change the name and the description of a namespace. An omitted description stays."""
 
-    def show(is_changed: "Result") -> bool:
+    def show(is_changed: Result) -> bool:
         if not is_changed:
             raise rules.absent(asked.id)
         return True
@@ -224,7 +222,7 @@ def remove_namespace_v1(call: Call, asked: RemovedNamespace) -> bool | Deferred:
         return False
 
 
-async def _describe(call: Call, namespace: "Namespace", *, has_values: bool = False) -> NamespaceDetail:
+async def _describe(call: Call, namespace: Namespace, *, has_values: bool = False) -> NamespaceDetail:
     id = namespace.namespace
     is_default = not id.strip() or id == DEFAULT_NAMESPACE
     own_id = DEFAULT_NAMESPACE if is_default else id
@@ -242,7 +240,7 @@ async def _describe(call: Call, namespace: "Namespace", *, has_values: bool = Fa
     )
 
 
-def _build_update(call: Call, id: str, name: str, description: str | None) -> "UpdateNamespace":
+def _build_update(call: Call, id: str, name: str, description: str | None) -> UpdateNamespace:
     """Build the command that changes a namespace. An omitted description stays, an empty one removes it."""
     namespaces = call.context.own(NamespaceService)
     if description is None and namespaces.is_created(id):

@@ -1,10 +1,11 @@
 """Endpoints of the console for the clients that are connected to any member."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from nacos_core.consensus.membership.client_topics import CLIENT_DETAILS, CONNECTED_CLIENTS
+from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.naming.api.clients import OneClient
 from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE
 from nacos_core.server.call import Call
@@ -15,9 +16,6 @@ from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.samples import AddressLoad
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.membership.observations import Row
 
 _PAGE_SIZE_MAX: Final = 500
 
@@ -73,7 +71,7 @@ async def find_clients(call: Call, asked: FindClients) -> FoundClients:
     rows = (await call.ask_all(CONNECTED_CLIENTS, None)).by_id
     part, found = asked.part.lower(), list[ConnectedClient]()
 
-    def add(of: "tuple[str, Row]") -> None:
+    def add(of: tuple[str, Row]) -> None:
         client = _client(*of)
         texts = (f"{client.ip}:{client.port}", client.version, client.app_name, client.client_id)
         if not part or any(part in each.lower() for each in texts):
@@ -172,7 +170,7 @@ async def get_client_details(call: Call, asked: OneClient) -> ClientDetails:
     return details
 
 
-def _client(node_address: str, row: "Row") -> ConnectedClient:
+def _client(node_address: str, row: Row) -> ConnectedClient:
     client_id, ip, port, version, application, *numbers = row
     heard_time, instances, subscriptions, listeners = map(int, numbers)
     return ConnectedClient(

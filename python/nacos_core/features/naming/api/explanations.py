@@ -1,13 +1,14 @@
 """Endpoints of the console for the instances of a service, and for the question why an instance is still listed."""
 
 import hashlib
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.distro.departures import Reason
 from nacos_core.consensus.membership.client_topics import REGISTRATIONS, InstancePlace
+from nacos_core.consensus.membership.observations import Row
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts
 from nacos_core.server.call import Call, Deferred
@@ -15,9 +16,6 @@ from nacos_core.server.clients.details import IN_PROCESS, Registration, find_reg
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
 from nacos_core.server.responses import Reply
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.membership.observations import Row
 
 
 class InstanceList(msgspec.Struct):
@@ -88,7 +86,7 @@ def explain_instance(call: Call, asked: ExplainedInstance) -> list[InstanceRegis
     instance = InstancePlace(*asked.service, asked.ip, str(asked.port), place[2])
     own_id = call.context.cluster.node_id
 
-    def show(others: "dict[str, list[Row]]") -> list[InstanceRegistration]:
+    def show(others: dict[str, list[Row]]) -> list[InstanceRegistration]:
         details = others | {own_id: call.context.clients.list_registrations(instance)}
         known = {(node_id, row[0]): row for node_id, rows in details.items() for row in rows}
         shown = [_explain(call, each, known) for each in found]
@@ -102,7 +100,7 @@ def explain_instance(call: Call, asked: ExplainedInstance) -> list[InstanceRegis
     return show({})
 
 
-def _explain(call: Call, found: Registration, known: "dict[tuple[str, str], Row]") -> InstanceRegistration:
+def _explain(call: Call, found: Registration, known: dict[tuple[str, str], Row]) -> InstanceRegistration:
     client_id, record = found
     shown = InstanceRegistration(
         kind="persistent",

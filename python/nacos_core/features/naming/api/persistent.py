@@ -4,9 +4,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core._core import PersistentInstance
 from nacos_core.errors import CommandRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.features.naming.instance_log import ChangeInstances
+from nacos_core.replication.commands import Command
 from nacos_core.server import responses
 from nacos_core.server.context import Context
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OK
@@ -14,19 +16,17 @@ from nacos_core.server.response_styles import status_and_code
 from nacos_core.server.responses import Reply
 
 if TYPE_CHECKING:
-    from nacos_core._core import PersistentInstance
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
 
 
-def handle(context: Context, event: "PersistentInstance") -> None:
+def handle(context: Context, event: PersistentInstance) -> None:
     """Append the registration or removal to the log, and answer once it is applied."""
     build = RegisterPersistent if event.register else DeregisterPersistent
     command: Command = build(event.namespace, event.group, event.service, event.instance)
     if event.operator is not None and isinstance(command, DeregisterPersistent):
         command = ChangeInstances(event.operator or None, "", [command])
 
-    def finish(result: "Result") -> None:
+    def finish(result: Result) -> None:
         error = result if isinstance(result, NacosCoreError) else None
         if event.api == "grpc":
             context.hub.connections.reply_grpc(event.connection, event.call, *_grpc_response(event, error))
@@ -45,7 +45,7 @@ def _http_response(is_v3: bool, error: NacosCoreError | None) -> Reply:
     return Reply(status, responses.TEXT, b"ok" if error is None else _text(error).encode())
 
 
-def _grpc_response(event: "PersistentInstance", error: NacosCoreError | None) -> tuple[str, bytes]:
+def _grpc_response(event: PersistentInstance, error: NacosCoreError | None) -> tuple[str, bytes]:
     fields: dict[str, object]
     match error:
         case None:

@@ -7,10 +7,11 @@ health is written to the log. All nodes therefore show the same health, and a ne
 import logging
 import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
+from nacos_core._core import Hub
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.changes import SetHealth, write_change
 from nacos_core.features.naming.commands import ChangeMetadata
@@ -25,19 +26,15 @@ from nacos_core.features.naming.health import (
 )
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.reach import Reach
+from nacos_core.features.naming.switches import Switches
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
 from nacos_core.features.naming.topics import UNCHECKED_COUNT_MAX
+from nacos_core.replication.proposals import Propose, Result
 from nacos_core.results.naming import UncheckedInstance
-from nacos_core.system.networks import NotAllowed
+from nacos_core.system.networks import Address, NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.features.naming.switches import Switches
-    from nacos_core.replication.proposals import Propose, Result
-    from nacos_core.system.networks import Address
-    from nacos_core.system.services import Dial, ThreadRunner
-    from nacos_core.system.supervision import Supervisor
+from nacos_core.system.services import Dial, ThreadRunner
+from nacos_core.system.supervision import Supervisor
 
 HEALTH_LOOK_SECONDS: Final = 2.0
 """Interval between scans for instances to check."""
@@ -66,15 +63,15 @@ class HealthChecks:
     def __init__(
         self,
         *,
-        hub: "Hub",
+        hub: Hub,
         reach: Reach,
-        dial: "Dial",
-        run_in_thread: "ThreadRunner",
+        dial: Dial,
+        run_in_thread: ThreadRunner,
         rng: random.Random,
-        switches: "Callable[[], Switches]",
-        propose: "Propose",
+        switches: Callable[[], Switches],
+        propose: Propose,
         process_events: Callable[[], None],
-        supervisor: "Supervisor",
+        supervisor: Supervisor,
     ) -> None:
         self._supervisor = supervisor
         self._hub = hub
@@ -167,12 +164,12 @@ class HealthChecks:
         is_limited = self._reach.limit(target.health_checker).type != type
         return f"only its port is checked, because {type} checks need a listed network" if is_limited else ""
 
-    def _find_address(self, target: Target) -> "Address | NotAllowed":
+    def _find_address(self, target: Target) -> Address | NotAllowed:
         if self._reach.limit(target.health_checker).type == "MYSQL" and not is_available():
             return NotAllowed("pymysql is not installed: install nacos-core[mysql]")
         return self._reach.find(target.ip)
 
-    async def _run_check(self, watched: Watched, address: "Address") -> CheckResult | NotAllowed:
+    async def _run_check(self, watched: Watched, address: Address) -> CheckResult | NotAllowed:
         checker, port = self._reach.limit(watched.target.health_checker), watched.target.check_port
         if port == 0:
             return CheckResult.FAILED_DEFINITELY
@@ -207,7 +204,7 @@ class HealthChecks:
             target.port,
         )
 
-        def done(result: "Result") -> None:
+        def done(result: Result) -> None:
             # Without a leader the change is refused. The next result proposes it again.
             if not isinstance(result, NacosCoreError):
                 self._schedule.set_health(watched, healthy)
@@ -235,7 +232,7 @@ async def _check_http(stream: trio.abc.Stream, request: bytes) -> CheckResult:
     return http_verdict(received.partition(b"\n")[0])
 
 
-async def dial_tcp(address: "Address", port: int) -> trio.abc.Stream:
+async def dial_tcp(address: Address, port: int) -> trio.abc.Stream:
     """Connect to an IP address. No name is resolved."""
     family = trio.socket.AF_INET6 if address.version == 6 else trio.socket.AF_INET
     socket = trio.socket.socket(family, trio.socket.SOCK_STREAM)

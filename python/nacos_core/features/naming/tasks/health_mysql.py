@@ -4,12 +4,12 @@ import logging
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.features.naming.changes import HealthChecker
 from nacos_core.features.naming.health import CheckResult
 from nacos_core.system.networks import NotAllowed
 from nacos_core.system.resources import SHORTAGE, is_shortage
 
 if TYPE_CHECKING:
-    from nacos_core.features.naming.changes import HealthChecker
     from nacos_core.system.services import ThreadRunner
 
 HEALTH_MYSQL_SECONDS: Final = 1
@@ -32,7 +32,7 @@ def is_available() -> bool:
 
 
 async def check_mysql(
-    run_in_thread: "ThreadRunner", checker: "HealthChecker", host: str, port: int
+    run_in_thread: ThreadRunner, checker: HealthChecker, host: str, port: int
 ) -> CheckResult | NotAllowed:
     """Check a server in a worker thread.
 
@@ -41,7 +41,7 @@ async def check_mysql(
     return await run_in_thread(_ask, checker, host, port, abandon_on_cancel=True)
 
 
-def _ask(checker: "HealthChecker", host: str, port: int) -> CheckResult | NotAllowed:
+def _ask(checker: HealthChecker, host: str, port: int) -> CheckResult | NotAllowed:
     import pymysql
 
     try:

@@ -2,16 +2,14 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
 from nacos_core import limits
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.server.push.driver import Pushes
-    from nacos_core.system.clock import WallClock
+from nacos_core._core import Hub
+from nacos_core.server.push.driver import Pushes
+from nacos_core.system.clock import WallClock
 
 EMPTY_SERVICE_FIRST_SCAN_SECONDS: Final = 30.0
 EMPTY_SERVICE_SCAN_SECONDS: Final = 60.0
@@ -24,9 +22,9 @@ _logger = logging.getLogger(__name__)
 
 async def run_heartbeats(
     *,
-    hub: "Hub",
-    pushes: "Pushes",
-    wall_clock: "WallClock",
+    hub: Hub,
+    pushes: Pushes,
+    wall_clock: WallClock,
     process_events: Callable[[], None],
     empty_service_ms: int = limits.EMPTY_SERVICE_UNCHANGED_MS,
     measure_lists: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,

@@ -3,7 +3,7 @@
 import logging
 import os
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -11,10 +11,8 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.features.naming import history, topics
 from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
+from nacos_core.server.feature import Host
 from nacos_core.system.journal import Journal
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
 
 HISTORY_FILE: Final = "instance-history.log"
 HISTORY_SAVE_SECONDS: Final = 1.0
@@ -41,7 +39,7 @@ class HistoryKeeper(Journal):
     subject = "history of instances"
     loss = "a restart loses its newer part"
 
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         super().__init__(storage=host.storage, run_in_thread=host.run_in_thread)
         self._host = host
         self._history = host.hub.history

@@ -1,17 +1,15 @@
 """Deletion of unused service metadata. It is proposed to the log every few seconds."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
+from nacos_core._core import Hub
 from nacos_core.features.naming.changes import Expire, write_change
 from nacos_core.features.naming.commands import ChangeMetadata
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.replication.proposals import Propose
-    from nacos_core.system.clock import WallClock
+from nacos_core.replication.proposals import Propose
+from nacos_core.system.clock import WallClock
 
 METADATA_SCAN_SECONDS: Final = 5.0
 METADATA_KEPT_MS: Final = 60_000
@@ -20,9 +18,9 @@ METADATA_KEPT_MS: Final = 60_000
 
 async def run_metadata_expiry(
     *,
-    hub: "Hub",
-    propose: "Propose",
-    wall_clock: "WallClock",
+    hub: Hub,
+    propose: Propose,
+    wall_clock: WallClock,
     sees_all: Callable[[], bool],
     process_events: Callable[[], None],
 ) -> None:

@@ -1,15 +1,12 @@
 """Log lines for slow requests, with their probable cause."""
 
 import logging
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-from nacos_core.system.stalls import LOCK_HELD, PASSWORD_CHECKS, PAUSED
-
-if TYPE_CHECKING:
-    from nacos_core._core import Hub
-    from nacos_core.system.stalls import Stalls
+from nacos_core._core import Hub
+from nacos_core.system.stalls import LOCK_HELD, PASSWORD_CHECKS, PAUSED, Stalls
 
 SLOW_REQUESTS_INTERVAL_SECONDS: Final = 1
 """Interval at which slow requests are logged."""
@@ -18,7 +15,7 @@ SLOW_REQUESTS_INTERVAL_SECONDS: Final = 1
 _logger = logging.getLogger(__name__)
 
 
-async def run_slow_requests(*, hub: "Hub", stalls: "Stalls", slow_ms: int) -> None:
+async def run_slow_requests(*, hub: Hub, stalls: Stalls, slow_ms: int) -> None:
     """Log requests that took at least ``slow_ms``, until cancelled."""
     hub.connections.measure([], slow_seconds=slow_ms / 1000)
     while True:

@@ -9,7 +9,7 @@ import threading
 from collections import OrderedDict
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import trio
 
@@ -43,14 +43,14 @@ TRACES_EXPORT_SECONDS: Final = 5.0
 TRACES_CLOSE_SECONDS: Final = 0.3
 
 
-Id: TypeAlias = tuple[int, int]
+type Id = tuple[int, int]
 """Numbers of a connection, and of a request or push on it."""
 
 _ERROR: Final = trace.Status(trace.StatusCode.ERROR)
 _SUCCESS: Final = b'{"resultCode":200'
 
 
-def make_traces(basis: "Basis") -> "Traces":
+def make_traces(basis: Basis) -> Traces:
     """Return the traces of a node."""
     settings = basis.settings
     names = {"service.name": "nacos-core", "service.version": _core.__version__}
@@ -76,7 +76,7 @@ def _close(provider: TracerProvider) -> None:
 class Traces:
     """The spans of open requests and pushes."""
 
-    def __init__(self, tracer: trace.Tracer, raft: "RaftDriver") -> None:
+    def __init__(self, tracer: trace.Tracer, raft: RaftDriver) -> None:
         self._tracer = tracer
         self._raft = raft
         self._propagator = TraceContextTextMapPropagator()
@@ -85,7 +85,7 @@ class Traces:
         self._changes: OrderedDict[Key, tuple[float, otel.Context]] = OrderedDict()
         """Traces of the last changed configurations, to which their pushes belong, and when they end."""
 
-    def trace_responses(self, hub: "Hub") -> "Hub":
+    def trace_responses(self, hub: Hub) -> Hub:
         """See ``Tracer.trace_responses``."""
         return cast("Hub", _TracedHub(hub, self.end_request))
 
@@ -118,7 +118,7 @@ class Traces:
     def trace_handler(self, handle: Callable[[Any], None]) -> Callable[[Any], None]:
         """See ``Tracer.trace_handler``."""
 
-        def handle_traced(request: "HttpRequest | GrpcRequest") -> None:
+        def handle_traced(request: HttpRequest | GrpcRequest) -> None:
             if not request.authorized:  # the core sends the request again once its sender is known
                 handle(request)
                 return
@@ -136,7 +136,7 @@ class Traces:
 
         return handle_traced
 
-    def trace_write(self, write: "Write") -> bool:
+    def trace_write(self, write: Write) -> bool:
         """Add the spans of a write to the trace of its request, once it has its result."""
         parent = otel.get_current()
         if trace.get_current_span(parent).is_recording():
@@ -144,7 +144,7 @@ class Traces:
         return True
 
     def _end_write(
-        self, command: "Command", parent: otel.Context, started_ns: int, complete: "Complete", result: "Result"
+        self, command: Command, parent: otel.Context, started_ns: int, complete: Complete, result: Result
     ) -> None:
         ended_ns = wall_nanoseconds()
         if isinstance(result, NacosCoreError):
@@ -165,7 +165,7 @@ class Traces:
             span.set_status(_ERROR)
         span.end(ended_ns)
 
-    def _remember_change(self, command: "Command", parent: otel.Context) -> None:
+    def _remember_change(self, command: Command, parent: otel.Context) -> None:
         key = getattr(command, "key", None)
         if isinstance(key, tuple):  # of a configuration
             self._changes.pop(key, None)
@@ -188,13 +188,13 @@ def _keep(spans: OrderedDict[Id, trace.Span], id: Id, span: trace.Span) -> None:
         spans.popitem(last=False)
 
 
-def _describe_http(request: "HttpRequest") -> tuple[str, dict[str, str]]:
+def _describe_http(request: HttpRequest) -> tuple[str, dict[str, str]]:
     path = request.path[: limits.LOGGED_PATH_CHARACTERS]
     attributes = {"http.request.method": request.method, "url.path": path, "client.address": request.client_ip}
     return f"{request.method} {path}", attributes
 
 
-def _describe_grpc(request: "GrpcRequest") -> tuple[str, dict[str, str]]:
+def _describe_grpc(request: GrpcRequest) -> tuple[str, dict[str, str]]:
     kind = request.type[: limits.LOGGED_PATH_CHARACTERS]
     return kind, {"rpc.system": "grpc", "rpc.method": kind, "client.address": request.client_ip}
 
@@ -202,7 +202,7 @@ def _describe_grpc(request: "GrpcRequest") -> tuple[str, dict[str, str]]:
 class _TracedHub:
     """The core, with responses that end spans."""
 
-    def __init__(self, hub: "Hub", end: Callable[..., None]) -> None:
+    def __init__(self, hub: Hub, end: Callable[..., None]) -> None:
         self._hub = hub
         self.connections = _TracedConnections(hub.connections, end)
 

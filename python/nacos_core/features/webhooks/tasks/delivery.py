@@ -11,26 +11,24 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 from msgspec.structs import replace
 
+from nacos_core._core import HistoryEvent
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
 from nacos_core.features.webhooks.event_queue import Batch, EventQueue
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
 from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.sender import Sender
-
-if TYPE_CHECKING:
-    from nacos_core._core import HistoryEvent
-    from nacos_core.features.webhooks.events import Event
-    from nacos_core.server.feature import Host
+from nacos_core.server.feature import Host
 
 RETRY_SECONDS: Final = (1.0, 2.0, 5.0, 10.0, 20.0, 30.0, 60.0)
 """Pauses after consecutive failures. The last one repeats."""
@@ -58,7 +56,7 @@ class _Message:
 
     id: str
     """A repeated request keeps it."""
-    events: "Sequence[Event]"
+    events: Sequence[Event]
     failures_count: int = 0
     accepted_count: float = math.inf
     """Requests that the receiver had accepted at its last failure. Times could not order two in one tick."""
@@ -70,7 +68,7 @@ class _Message:
 class Delivery:
     """The delivery to one target."""
 
-    def __init__(self, host: "Host", target: Target, differences: Differences) -> None:
+    def __init__(self, host: Host, target: Target, differences: Differences) -> None:
         self.target = target
         self._differences = differences
         self._host = host
@@ -95,7 +93,7 @@ class Delivery:
         """Return whether the target is still the same. Otherwise a message that waits here must be built anew."""
         return target == self.target and self._gets_differences == (target.name in self._webhooks.with_differences)
 
-    def add_unlogged(self, event: "Event") -> None:
+    def add_unlogged(self, event: Event) -> None:
         """Send an event that is not in the log."""
         number = self._unlogged.last_number + 1
         self._unlogged.add(number, event)
@@ -195,7 +193,7 @@ class Delivery:
                 self._progress = replace(self._progress, change_id=last_id)
             await trio.sleep(0 if last_id < self._host.hub.configs.last_event_id else _POLL_SECONDS)
 
-    def _scan_changes(self) -> "tuple[list[HistoryEvent], int]":
+    def _scan_changes(self) -> tuple[list[HistoryEvent], int]:
         """Return the changes for the next request, and the position in the history after them."""
         configs = self._host.hub.configs
         found: list[HistoryEvent] = []
@@ -220,7 +218,7 @@ class Delivery:
         self._progress = replace(self._progress, change_id=found[0].id - 1 if found else id)
         return found, id
 
-    def _wants_change(self, change: "HistoryEvent") -> bool:
+    def _wants_change(self, change: HistoryEvent) -> bool:
         is_wanted = self._webhooks.wants(self.target, "config.changed", change.namespace, change.group)
         return is_wanted and changes.is_announced(change)
 
@@ -257,7 +255,7 @@ class Delivery:
                     return None
         return error
 
-    async def _post(self, id: str, events: "Sequence[Event]") -> NotDelivered | None:
+    async def _post(self, id: str, events: Sequence[Event]) -> NotDelivered | None:
         pause_seconds = _CHAT_PAUSE_SECONDS if self._is_chat else 0.0
         async with self._turn:
             await self._wait_for_receiver()

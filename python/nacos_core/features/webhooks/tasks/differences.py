@@ -2,11 +2,12 @@
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 from msgspec.structs import replace
 
+from nacos_core._core import HistoryEvent
 from nacos_core.errors import ConfigRefused, NotReady
 from nacos_core.features.config.versions import to_stored
 from nacos_core.features.values.state import Values
@@ -15,11 +16,8 @@ from nacos_core.features.webhooks.events import ConfigEvent
 from nacos_core.formats.content_types import find_keyed_format
 from nacos_core.formats.keys.messages import Traced, TraceKeys
 from nacos_core.formats.masking.hiding import make_finder
+from nacos_core.server.context import Context
 from nacos_core.server.key_reader import KeyReader
-
-if TYPE_CHECKING:
-    from nacos_core._core import HistoryEvent
-    from nacos_core.server.context import Context
 
 NAMED_KEYS_COUNT_MAX: Final = 20
 _KEY_CHARACTERS_MAX: Final = 200
@@ -34,13 +32,13 @@ _logger = logging.getLogger(__name__)
 class _Kept[Result]:
     """Computes one result at a time, and keeps the last ones."""
 
-    def __init__(self, compute: Callable[["HistoryEvent"], Awaitable[Result]]) -> None:
+    def __init__(self, compute: Callable[[HistoryEvent], Awaitable[Result]]) -> None:
         self._compute = compute
         self._results: dict[tuple[int, int], Result] = {}
         """By id and time of the change: a repair may give an id to another change."""
         self._turn = trio.Lock()
 
-    async def find(self, change: "HistoryEvent") -> Result:
+    async def find(self, change: HistoryEvent) -> Result:
         key = change.id, change.stamped_ms
         async with self._turn:
             if key not in self._results:
@@ -53,12 +51,12 @@ class _Kept[Result]:
 class Differences:
     """Finds out what a change has done to its content."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context, self._values, self._background = context, context.state[Values], context.background
         self._find_secrets = make_finder(SEARCHED_COUNT_MAX)
         self._keys, self._differences = _Kept(self._name_keys), _Kept(self._compute)
 
-    async def describe(self, change: "HistoryEvent", *, has_difference: bool) -> ConfigEvent:
+    async def describe(self, change: HistoryEvent, *, has_difference: bool) -> ConfigEvent:
         """Return the event with the names of its keys, and on request with its masked difference."""
         event, (keys, keys_count) = changes.describe(change), await self._keys.find(change)
         event.details["keysCount"] = keys_count
@@ -66,7 +64,7 @@ class Differences:
             event.details["difference"] = await self._differences.find(change)
         return replace(event, keys=keys)
 
-    async def _name_keys(self, change: "HistoryEvent") -> tuple[tuple[str, ...], int]:
+    async def _name_keys(self, change: HistoryEvent) -> tuple[tuple[str, ...], int]:
         old, new = change.config, change.updated
         if change.operation != "U" or new is None or not find_keyed_format(change.data_id, new.type):
             return (), 0
@@ -80,7 +78,7 @@ class Differences:
             return (), 0
         return tuple(each.key[:_KEY_CHARACTERS_MAX] for each in found[:NAMED_KEYS_COUNT_MAX]), len(found)
 
-    async def _compute(self, change: "HistoryEvent") -> str:
+    async def _compute(self, change: HistoryEvent) -> str:
         size = sum(len(each.content) for each in (change.config, change.updated) if each is not None)
         known = self._values.secret_texts(change.namespace)
         try:

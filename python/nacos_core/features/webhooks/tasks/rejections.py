@@ -1,11 +1,12 @@
 """Watches for versions of configurations that clients have rejected. Each one is one event, however many clients do."""
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 import trio
 
+from nacos_core._core import Configs
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.receivers import REJECTED_VERSIONS, RejectedVersion, find_served
@@ -14,10 +15,7 @@ from nacos_core.features.webhooks.commands import Announce
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.watches import LOOK_SECONDS
-
-if TYPE_CHECKING:
-    from nacos_core._core import Configs
-    from nacos_core.server.feature import Host
+from nacos_core.server.feature import Host
 
 _EVENTS_COUNT_MAX: Final = 20
 """Events after one query. Further ones wait for the next."""
@@ -33,7 +31,7 @@ class _Version(NamedTuple):
     """The same content is a new version when it is published again."""
 
 
-async def watch_rejections(host: "Host") -> None:
+async def watch_rejections(host: Host) -> None:
     """On the leader, announce each rejected version at its second sighting, when most of its clients have reported."""
     context, webhooks = host.context, host.context.state[Webhooks]
     seen: set[_Version] = set()
@@ -56,7 +54,7 @@ async def watch_rejections(host: "Host") -> None:
         seen = set(found)
 
 
-async def _find_rejected(host: "Host") -> dict[_Version, tuple[int, ClientReport]]:
+async def _find_rejected(host: Host) -> dict[_Version, tuple[int, ClientReport]]:
     """Return the rejected versions on all members, each with its number of rejections and one of them."""
     found: dict[_Version, tuple[int, ClientReport]] = {}
 
@@ -70,7 +68,7 @@ async def _find_rejected(host: "Host") -> dict[_Version, tuple[int, ClientReport
     return found
 
 
-def _find_version(configs: "Configs", key: Key, md5: str) -> _Version | None:
+def _find_version(configs: Configs, key: Key, md5: str) -> _Version | None:
     """Return the version with this MD5 if clients get it outside a rollout. A removal counts as a version."""
     gray_name = find_served(configs, key).get(md5)
     if gray_name is None or gray_name == _ROLLOUT_RELEASE:

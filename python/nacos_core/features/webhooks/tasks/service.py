@@ -1,27 +1,23 @@
 """Runs the watches and one delivery per target, as long as there are targets."""
 
-from typing import TYPE_CHECKING
-
 import trio
 
+from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.rejections import watch_rejections
 from nacos_core.features.webhooks.tasks.watches import watch_cluster, watch_services
-
-if TYPE_CHECKING:
-    from nacos_core.features.webhooks.events import Event
-    from nacos_core.server.feature import Host
+from nacos_core.server.feature import Host
 
 
-async def run_webhooks(host: "Host") -> None:
+async def run_webhooks(host: Host) -> None:
     """Return once the last target is removed."""
     webhooks = host.context.state[Webhooks]
     differences = Differences(host.context)
     running: dict[tuple[str, int], tuple[Delivery, trio.CancelScope]] = {}
 
-    def send_directly(event: "Event") -> None:
+    def send_directly(event: Event) -> None:
         for delivery, _ in running.values():
             if delivery.target.wants(event.type, event.namespace):
                 delivery.add_unlogged(event)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
@@ -14,10 +14,8 @@ from nacos_core.features.naming.topics import DEPARTURES
 from nacos_core.features.webhooks.commands import Announce, ReportServices
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Webhooks
+from nacos_core.server.feature import Host
 from nacos_core.server.scans import find_idle_services
-
-if TYPE_CHECKING:
-    from nacos_core.server.feature import Host
 
 LOOK_SECONDS: Final = 2.0
 TROUBLE_SECONDS: Final = 5.0
@@ -31,7 +29,7 @@ _REASONS_MS: Final = 5 * 60_000
 """Departures within this time explain why a service is down."""
 
 
-async def watch_services(host: "Host") -> None:
+async def watch_services(host: Host) -> None:
     """On the leader, report the services that have no serving instance in two consecutive scans, and their recovery."""
     context, webhooks = host.context, host.context.state[Webhooks]
     suspects: set[Key] = set()
@@ -57,7 +55,7 @@ async def watch_services(host: "Host") -> None:
                 await host.proposer.apply(ReportServices(down[batch], recovered[batch], forgotten[batch], reasons))
 
 
-async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
+async def _find_reasons(host: Host, down: list[Key]) -> tuple[str, ...]:
     """Return why the instances of each service have gone."""
     if not down:
         return ()
@@ -69,7 +67,7 @@ async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
     return tuple(history.summarize(by_service.get(key, []), missing, is_cut=is_cut) for key in down)
 
 
-async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:
+async def _scan(host: Host) -> tuple[set[Key], set[Key]]:
     """Return the reported services that serve again, and all services that do not serve."""
     naming = host.hub.naming
     existing = {key for key in host.context.state[Webhooks].down_services if _exists(naming, key)}
@@ -83,7 +81,7 @@ def _exists(naming: _core.Naming, key: Key) -> bool:
     return naming.all_instances(*key) != b"[]"
 
 
-async def watch_cluster(host: "Host", send_directly: Callable[[Event], None]) -> None:
+async def watch_cluster(host: Host, send_directly: Callable[[Event], None]) -> None:
     """Report troubles, and their end. The leader does this; without a leader, every member does.
 
     A member that has announced its stop is reported only if it stays away for long.
@@ -117,7 +115,7 @@ async def watch_cluster(host: "Host", send_directly: Callable[[Event], None]) ->
             send_directly(event)
 
 
-async def _is_logged(host: "Host", event: Event) -> bool:
+async def _is_logged(host: Host, event: Event) -> bool:
     if host.raft.replica.leader_id:
         with suppress(NacosCoreError):
             await host.proposer.apply(Announce(event))

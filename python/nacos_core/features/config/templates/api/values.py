@@ -11,7 +11,7 @@ from nacos_core.common.names import namespace_of
 from nacos_core.domain.config import rules
 from nacos_core.domain.values.rules import check_name
 from nacos_core.errors import CommandRefused
-from nacos_core.features.change_store.state import ChangeStore
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.change_sets import ApplyWithValues

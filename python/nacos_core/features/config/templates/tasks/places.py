@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection, is_confirmed
-from nacos_core.domain.values.misfits import check_places
+from nacos_core.domain.values.misfits import Misfit, check_places
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import PublishConfig
@@ -21,10 +21,9 @@ from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import format_of
+from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
-    from nacos_core.domain.values.misfits import Misfit
-    from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
     from nacos_core.server.writes import Request, Write
 
@@ -38,7 +37,7 @@ class _Finding(NamedTuple):
     name: str
     """Of the configuration."""
     value: str
-    misfit: "Misfit"
+    misfit: Misfit
 
     @property
     def objection(self) -> Objection:
@@ -51,10 +50,10 @@ class _Finding(NamedTuple):
 class PlaceGuard:
     """Checks the places of the templates that a write stores or fills in again."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: "Write") -> bool:
+    def check(self, write: Write) -> bool:
         """Object to each misfit that a write would add. Hold the write meanwhile if it has many places."""
         if type(write.command) is PublishConfig or not _needs_check(write):  # the frequent case is no template
             return True
@@ -64,7 +63,7 @@ class PlaceGuard:
             return True
         return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
 
-    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """See ``Step.check_all``."""
         if writes and _needs_check(writes[0]):
             scanned: list[_Finding | None] = []
@@ -72,7 +71,7 @@ class PlaceGuard:
             await self._context.background.for_each(findings, scanned.append)
             writes[0].objections += tuple(each.objection for each in scanned if each)
 
-    def _scan(self, command: "Command") -> Iterator[_Finding | None]:
+    def _scan(self, command: Command) -> Iterator[_Finding | None]:
         """Yield after each place."""
         state = self._context.state
         filler, stored = find_filler(command, state), Filler(state[Values])
@@ -109,13 +108,13 @@ class PlaceGuard:
             yield _Finding("/".join(edit.key), value, misfit) if is_new else None
 
 
-def _needs_check(write: "Write") -> bool:
+def _needs_check(write: Write) -> bool:
     if write.request is None and write.origin != "embedded":  # it belongs to a write that was checked
         return False
     return not is_confirmed("text-unfit", write.confirmed)
 
 
-def _check(key: Key, content: bytes, type: str, filler: Filler) -> "Iterator[Misfit | None]":
+def _check(key: Key, content: bytes, type: str, filler: Filler) -> Iterator[Misfit | None]:
     with suppress(CommandRefused, ValueError):  # such a template is refused when it is applied
         texts = filler.find_texts(key, parse(key, content, type))
         yield from check_places(key[2], format_of(key[2], type), content, texts)

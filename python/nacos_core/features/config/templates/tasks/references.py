@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING
 
 from nacos_core.errors import Denied
 from nacos_core.features.config.change_sets import find_filler
@@ -12,31 +11,29 @@ from nacos_core.features.config.templates.value_uses import explain_forbidden, f
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import walk
 from nacos_core.server.authorization import ANY, REFUSED, check, may, passes
-
-if TYPE_CHECKING:
-    from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request, Write
+from nacos_core.server.context import Context
+from nacos_core.server.writes import Request, Write
 
 
 class ReferenceGuard:
     """Checks the references of new templates. It runs before the review, which stores them with its author's rights."""
 
-    def __init__(self, context: "Context") -> None:
+    def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: "Write") -> bool:
+    def check(self, write: Write) -> bool:
         """Raise ``Denied`` if a write refers to a secret that its user may not use."""
         if type(write.command) is not PublishConfig:  # the frequent case is no template
             for _ in self._check_edits(write):
                 pass
         return True
 
-    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """Refuse a bulk write if ``check`` refuses one of its parts."""
         checks = (step for each in writes for step in self._check_edits(each))
         await self._context.background.for_each(checks, lambda _: None)
 
-    def _check_edits(self, write: "Write") -> Iterator[None]:
+    def _check_edits(self, write: Write) -> Iterator[None]:
         """Check the edits of a write, and yield after each."""
         if (request := write.request) is None:
             return
@@ -50,7 +47,7 @@ class ReferenceGuard:
                 raise Denied(f"{REFUSED} User {explain_forbidden(request.user, secret)}.")
             yield
 
-    def _check_enforced(self, request: "Request", write: "Write") -> None:
+    def _check_enforced(self, request: Request, write: Write) -> None:
         """Demand the right to write a template that would take in a value of an enforced namespace."""
         access, state = self._context.hub.access, self._context.state
         for edit in (each for each in walk(write.command, state) if isinstance(each, ConfigEdit)):
@@ -61,7 +58,7 @@ class ReferenceGuard:
                     remedy = "only a user with the right 'w' on this configuration may refer to it"
                     raise Denied(f"{REFUSED} {reference} is in an enforced namespace: {remedy}.")
 
-    def _check_new_secrets(self, request: "Request", write: "Write") -> Iterator[None]:
+    def _check_new_secrets(self, request: Request, write: Write) -> Iterator[None]:
         """Demand the right ``u`` for a secret that stays a plain value during a rollout: anybody can refer to that."""
         context = self._context
         for new in find_filler(write.command, context.state).changed.values():

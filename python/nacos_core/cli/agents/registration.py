@@ -1,0 +1,140 @@
+"""Keeps a process in a service while its port answers."""
+
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Final
+
+import anyio
+
+from nacos_core import Client, DrainUnconfirmed
+from nacos_core.cli.naming.addresses import format_address
+from nacos_core.cli.shared.printer import Printer
+from nacos_core.cli.shared.remote import ServerOptions
+from nacos_core.client.servers import parse_servers
+from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
+from nacos_core.errors import NacosCoreError, StartError
+from nacos_core.integrations.presence import find_ip, is_foreign, is_local
+
+_PROBE_SECONDS: Final = 1.0
+_STARTING_PROBE_SECONDS: Final = 0.2
+_MISSES_COUNT_MAX: Final = 2
+_SILENCE_SECONDS: Final = 10.0
+_CACHE_SECONDS: Final = 5.0
+_RETRY_SECONDS: Final = 5.0
+_LOOPBACK: Final = "127.0.0.1"
+
+
+@dataclass
+class Registration:
+    """One port of the process."""
+
+    out: Printer
+    client: Client
+    server: ServerOptions
+    service: str
+    port: int
+    group: str
+    ip: str | None
+    cluster: str
+    weight: float
+    metadata: Sequence[tuple[str, str]]
+    cache_seconds: float | None
+    """None: the server waits for the caches that it knows of, and this process for the others."""
+
+    def __post_init__(self) -> None:
+        hosts = [each.host for each in parse_servers(self.server.server)]
+        ip = self.ip or find_ip(["0.0.0.0"], hosts)
+        self._addresses = {_LOOPBACK if is_foreign(ip) else ip: ip}  # a foreign one is forwarded to this machine
+        """The address for callers, by the one that must answer."""
+        if not self.ip and is_local(hosts):
+            self._addresses[_LOOPBACK] = _LOOPBACK
+        self._registered: str | None = None
+
+    async def check_port(self) -> None:
+        """Call this before the process starts. Callers would be sent to any other process that has its port."""
+        if "LISTEN_FDS" not in os.environ and await self._probe():  # otherwise systemd has opened it for this one
+            raise StartError(f"another process answers at port {self.port} already: stop it, or choose another port")
+
+    async def keep(self) -> None:
+        """Follow the port for ever."""
+        while True:
+            with anyio.move_on_after(_SILENCE_SECONDS) as patience:
+                ip = await self._wait_for_port()
+            if patience.cancelled_caught:
+                self.out.note(
+                    f"not in {self.service} yet: port {self.port} of {' or '.join(self._addresses)} is closed"
+                )
+                ip = await self._wait_for_port()
+            if not await self._register(ip):
+                await anyio.sleep(_RETRY_SECONDS)
+                continue
+            misses_count = 0
+            while misses_count < _MISSES_COUNT_MAX:
+                await anyio.sleep(_PROBE_SECONDS)
+                misses_count = 0 if await self._probe() else misses_count + 1
+            self.out.note(f"leaving {self.service}, because port {self.port} no longer answers")
+            await self._deregister(ip)
+
+    async def drain(self) -> None:
+        """Leave the service, and return when callers have had their time."""
+        if (ip := self._registered) is None:
+            return
+        try:
+            await self.client.naming.drain(
+                ip,
+                self.port,
+                service=self.service,
+                group=self.group,
+                timeout_seconds=min(self.server.timeout, WAIT_SECONDS_MAX),
+                cache_seconds=self.cache_seconds,
+            )
+            self.out.note(f"drained {format_address(ip, self.port)} of {self.service}")
+        except DrainUnconfirmed as error:
+            self.out.note(f"callers of {self.service} may still use this process:", *error.report.problems)
+        except NacosCoreError as error:
+            self.out.note(f"leaving {self.service} without the confirmation of its callers: {error}")
+            await self._deregister(ip)
+            await anyio.sleep(self.cache_seconds or 0)
+        if self.cache_seconds is None:
+            await anyio.sleep(_CACHE_SECONDS)
+
+    async def _wait_for_port(self) -> str:
+        while True:
+            if ip := await self._probe():
+                return ip
+            await anyio.sleep(_STARTING_PROBE_SECONDS)
+
+    async def _probe(self) -> str | None:
+        for probed, ip in self._addresses.items():
+            with suppress(OSError), anyio.move_on_after(_PROBE_SECONDS):
+                async with await anyio.connect_tcp(probed, self.port):
+                    return ip
+        return None
+
+    async def _register(self, ip: str) -> bool:
+        self._registered = ip  # a signal may come before the answer
+        try:
+            await self.client.naming.register(
+                self.service,
+                ip,
+                self.port,
+                group=self.group,
+                cluster=self.cluster,
+                weight=self.weight,
+                metadata=dict(self.metadata),
+            )
+        except NacosCoreError as error:
+            self._registered = None
+            self.out.note(f"cannot register in {self.service} yet: {error}")
+            return False
+        self.out.note(f"registered {format_address(ip, self.port)} in {self.service}")
+        return True
+
+    async def _deregister(self, ip: str) -> None:
+        self._registered = None
+        try:
+            await self.client.naming.deregister(self.service, ip, self.port, group=self.group, cluster=self.cluster)
+        except NacosCoreError as error:
+            self.out.note(f"cannot leave {self.service} now: {error}")

@@ -1,0 +1,31 @@
+"""Services and the addresses of instances, as the commands read and print them."""
+
+from functools import partial
+from typing import Final
+
+import click
+
+from nacos_core.cli.shared.commands import argument
+from nacos_core.cli.shared.remote import live_names
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import SettingsError
+
+_SERVICES: Final = live_names(
+    lambda client, _: client.naming.names(group=click.get_current_context().params.get("group") or DEFAULT_GROUP)
+)
+
+service_argument: Final = partial(argument, "service", shell_complete=_SERVICES)
+
+
+def parse_address(text: str) -> tuple[str, int]:
+    """Split ``IP:PORT``. An IPv6 address may stand in brackets."""
+    ip, _, port = text.rpartition(":")
+    ip = ip.removeprefix("[").removesuffix("]")
+    if not ip or not port.isdecimal() or not 0 <= int(port) <= 65535:
+        raise SettingsError(f"{text!r} is not IP:PORT")
+    return ip, int(port)
+
+
+def format_address(ip: str, port: int) -> str:
+    """Return ``IP:PORT``, with an IPv6 address in brackets."""
+    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"

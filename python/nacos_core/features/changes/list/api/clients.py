@@ -1,0 +1,59 @@
+"""Counts the clients that have a change, from the delivery of the configurations whose content it has caused."""
+
+from collections.abc import Iterator, Sequence
+
+from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
+from nacos_core.features.changes.list.api.rows import RowBuilder
+from nacos_core.features.changes.list.index import Index
+from nacos_core.features.config.change_sets import ApplyChanges
+from nacos_core.features.config.receivers import count_receivers
+from nacos_core.replication.commands import Command
+from nacos_core.results.changes import ChangeClients, ChangeRow
+from nacos_core.server.authorization import may
+from nacos_core.server.call import Call
+
+
+async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow, RowBuilder]]) -> None:
+    """Set the clients of the rows whose change is the current version of a configuration that the user may read."""
+    context, configs = call.context, call.context.hub.configs
+    rows = [(row, builder) for row, builder in rows if row.state == "done" and row.kind != "instance"]
+    if not rows:
+        return
+    found, silent_count = await count_receivers("", context.cluster_query, context.background.for_each)
+
+    def add(row: ChangeRow, key: Key) -> None:
+        total = row.clients = row.clients or ChangeClients(silent_member_count=silent_count)
+        total.gray_count += len(configs.grays(*key))
+        if (counts := found.get(key)) is not None:
+            total.count += counts.count
+            total.behind_count += counts.behind_count
+            total.applied_count += counts.applied_count
+            total.rejected_count += counts.rejected_count
+
+    def count(row: ChangeRow, builder: RowBuilder) -> Iterator[None]:
+        formal = (each.key for each in builder.items if each.type == "config" and not each.release)
+        for key in dict.fromkeys((*builder.filled, *formal)):
+            if may(context, call.request, "r", "config", key) and index.find_cause(key) == row.change_id:
+                add(row, key)
+            yield
+
+    await context.background.run_steps(index.read_fillings())
+    for row, builder in rows:
+        await context.background.run_steps(count(row, builder))
+
+
+async def object_to_undo(call: Call, command: Command) -> list[Objection]:
+    """Object to an undo that removes a configuration with listeners. Its author may expect an older content."""
+    context, changes = call.context, command.changes if isinstance(command, ApplyChanges) else []
+    if not (removed := [each.command.key for each in changes if each.operation == "D"]):
+        return []
+    found, _ = await count_receivers("", context.cluster_query, context.background.for_each)
+    counts = {"/".join(key): str(found[key].count) for key in removed if key in found and found[key].count}
+    remedy = "publish another content instead"
+    return [
+        Objection(
+            "has-listeners", f"the undo removes {item}, which has listeners: {count}", remedy, item, {"count": count}
+        )
+        for item, count in counts.items()
+    ]

@@ -1,0 +1,149 @@
+"""The one undo. Its dry run, and the obstacle that a change shows, come from the same checks as the undo itself."""
+
+from functools import partial
+
+from nacos_core.common.objections import Objection
+from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
+from nacos_core.features.changes.list.api.clients import object_to_undo
+from nacos_core.features.changes.list.api.keys import keep_later_keys
+from nacos_core.features.changes.list.api.rows import Rights
+from nacos_core.features.changes.list.index import Index
+from nacos_core.features.changes.list.model import Change, Item
+from nacos_core.features.changes.list.undo import Obstacle, Undo
+from nacos_core.features.changes.store.commands import PartOf
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.features.config.change_sets import ApplyChanges, describe_items
+from nacos_core.features.config.edits import ConfigEdit, check_fillings
+from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.templates.extractions import find_retired
+from nacos_core.features.naming.instance_log import RestoreInstances
+from nacos_core.replication.commands import Command
+from nacos_core.server.authorization import ANY, REFUSED, config_reader
+from nacos_core.server.call import Call
+from nacos_core.server.objections import Doubted
+from nacos_core.server.response_styles import RequestError
+from nacos_core.server.responses import CONFLICT
+from nacos_core.server.review_terms import wants_review
+
+
+async def read_index(call: Call) -> Index:
+    """Return the changes as they are now."""
+    index = Index(call.context.state)
+    await call.context.background.run_steps(index.build())
+    return index
+
+
+class Undoing:
+    """The undo of one change by the user of a request."""
+
+    def __init__(self, call: Call, change: Change, author: str | None, message: str) -> None:
+        self._call, self._context, self._change = call, call.context, change
+        self._author, self._message = author, message
+        self._explain = partial(hide_usage, config_reader(call.context, call.request), ANY)
+        self.warnings: list[str] = []
+        """About the last command that it has built."""
+        self._objections: list[Objection] = []
+
+    async def build(self) -> Command:
+        """Return the command. Raise ``Obstacle`` if anything but a protection would refuse it now."""
+        context, change, request, rights = self._context, self._change, self._call.request, Rights(self._call)
+        undo = Undo(context.state, change, self._author, request.client_ip, self._message)
+
+        def add(item: Item) -> None:
+            if not rights.may_undo(item):
+                raise Obstacle("denied", change, f"user '{request.user}' needs the rights r and w on all of it")
+            undo.add(item)
+
+        await context.background.for_each(change.find_items(), add)
+        command = undo.build()
+        if isinstance(command, ApplyChanges):
+            await keep_later_keys(self._call, undo, command)
+            self.warnings = [f"later changes of other keys in {'/'.join(key)} stay" for key in undo.merged]
+            names = command.find_outdated_values(context.state)
+            await context.background.for_each(command.compare(context.hub), names.append)
+            retired = (find_retired(context.state, command, each) for each in command.edits())
+            await context.background.for_each(retired, names.extend)
+            undo.check_outdated([each for each in names if each])
+        elif isinstance(command, RestoreInstances) and command.edits[0].after is None:
+            try:
+                context.hub.naming.check_kind(*command.service, False, context.wall_clock())
+            except ValueError:
+                undo.check_outdated([f"the service {command.service[2]}, which has ephemeral instances now"])
+        try:
+            await self._check_write(command)
+        except Denied as error:
+            raise Obstacle("denied", change, str(error).removeprefix(REFUSED).strip()) from None
+        except (CommandRefused, ConfigRefused) as error:
+            refusal = self._explain(error)
+            raise Obstacle("refused", change, str(refusal)) from refusal
+        return command
+
+    async def _check_write(self, command: Command) -> None:
+        """Run the checks of the way to the log, and those that the members make when they apply it."""
+        context = self._context
+        if isinstance(command, ApplyChanges):
+            await context.background.run_steps(command.fill_all(context.state))
+            if refusal := command.find_quota_refusal(context.hub):
+                raise read_refusal(refusal.kind, refusal.text)
+        elif isinstance(command, ConfigEdit):
+            check_fillings([command], context.state)
+        try:
+            await context.writes.check([command], self._call.request)
+        except Doubted as doubted:  # no obstacle, because the write can confirm them
+            self._objections = doubted.objections
+
+    async def find_objections(self, command: Command) -> list[Objection]:
+        """Return the objections to the last command that it has built."""
+        known = [*self._objections, *await object_to_undo(self._call, command)]
+        return await self._context.writes.find_objections(command, self._call.request, known=known)
+
+    async def try_out(self) -> Command:
+        """Return the command, or raise the error with which a request is answered."""
+        try:
+            return await self.build()
+        except Obstacle as error:
+            if error.__cause__ is not None:  # it has the code that every write gets for this
+                raise error.__cause__ from None
+            raise Denied(f"{REFUSED} {error}") if error.code == "denied" else _conflict(error) from None
+
+    async def make(self, plan: RolloutPlan | None = None) -> str:
+        """Take the change back, and return an id of the change that does that."""
+        command, change = await self.try_out(), self._change
+        if wants_review(self._call.request) and not isinstance(command, ApplyChanges | ConfigEdit):
+            raise ConfigRefused(f"taking back {change.id} needs no review: repeat it without one")
+        if plan is not None and not isinstance(command, ApplyChanges):
+            raise ConfigRefused(f"{change.id} cannot be taken back in steps: repeat it without them")
+        try:
+            return await self._write(command, plan)
+        except CommandRefused as error:
+            await self.try_out()  # it names all that has changed in the meantime
+            if isinstance(error, CasMismatch):
+                raise _conflict(f"{change.id} was not taken back, because it was changed at the same time") from None
+            raise
+
+    async def _write(self, command: Command, plan: RolloutPlan | None) -> str:
+        context, request, label = self._context, self._call.request, None
+        if isinstance(command, ConfigEdit):  # a gray release, whose command cannot say what it takes back
+            name, undoes = context.name_action(), self._change.record.released_id
+            label = partial(PartOf, name=name, kind="gray", user=self._author, message=self._message, undoes=undoes)
+        edits = command.edits() if isinstance(command, ApplyChanges) and plan is None else []
+        auditor = context.auditor if request.user is not None else None
+        notes = [auditor.watch(request, each) for each in edits] if auditor is not None else []
+        objections = await object_to_undo(self._call, command)
+        (result,) = await context.writes.apply_all([command], request, 1, plan=plan, label=label, objections=objections)
+        if isinstance(result, NacosCoreError):
+            raise self._explain(result)
+        await context.background.for_each(filter(None, notes), lambda note: note(None))
+        if isinstance(command, ApplyChanges):
+            for each in describe_items(command, result, is_rollout=plan is not None):
+                self._call.note(*each)
+            return f"{'apply' if plan is None else 'rollout'}-{result}"
+        if isinstance(command, ConfigEdit):
+            is_recorded = context.state[ChangeStore].find(name) is not None
+            return name if is_recorded else f"event-{context.hub.configs.history(*command.key, 0, 1)[1][0].id}"
+        return f"instance-{result}" if isinstance(command, RestoreInstances) else self._change.id
+
+
+def _conflict(why: object) -> RequestError:
+    return RequestError(409, CONFLICT, str(why))

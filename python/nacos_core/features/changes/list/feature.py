@@ -1,0 +1,20 @@
+"""The list of changes and their undoing. It reads ``change_store``, the history, requests and rollouts."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from nacos_core.features.changes.list.api import changes, keys, planned, receipts
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.writes import Step, has_no_own_writer
+
+
+def _open(host: Host) -> None:
+    host.keep(keys.KnownKeys())
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=has_no_own_writer)
+
+
+FEATURE: Final = Feature(endpoints=[changes, planned], open=_open, steps=_steps)

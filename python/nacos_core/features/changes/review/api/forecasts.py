@@ -1,0 +1,128 @@
+"""Runs ``meetings.foresee`` for a request: before its write, and for its receipt."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+from weakref import WeakKeyDictionary
+
+import trio
+
+from nacos_core.common.meetings import list_warnings
+from nacos_core.common.objections import Objection
+from nacos_core.errors import CommandRefused, NacosCoreError
+from nacos_core.features.changes.review.api.base_guard import find_bases
+from nacos_core.features.changes.review.api.following import KeyFollower
+from nacos_core.features.changes.review.api.viewers import build_viewer
+from nacos_core.features.changes.review.bases import Base
+from nacos_core.features.changes.review.meetings import Intent, foresee
+from nacos_core.features.changes.review.objections import applies_folder, is_of_folder, object_to_meeting
+from nacos_core.features.changes.review.state import PENDING, Reviews
+from nacos_core.features.changes.review.state import Request as StoredRequest
+from nacos_core.features.changes.review.survey import Items, Survey
+from nacos_core.features.changes.review.wording import word
+from nacos_core.features.changes.rollouts.commands import StartChangeRollout
+from nacos_core.features.changes.rollouts.state import Rollouts
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.features.config.gray_commands import WithGray
+from nacos_core.features.config.questioned import is_questioned
+from nacos_core.results.meetings import Forecast
+from nacos_core.server.context import Context, Request
+from nacos_core.server.objections import is_own_writer
+from nacos_core.server.receipts import WAIT_SECONDS, Draft
+from nacos_core.server.review_terms import wants_review
+from nacos_core.server.writes import Write
+
+
+class Forecaster:
+    """Tells the sender of a write which open changes it meets."""
+
+    def __init__(self, context: Context) -> None:
+        self._context, self._state = context, context.state
+        self._watched = WeakKeyDictionary["Draft", tuple[Items, Survey]]()
+
+    async def foresee(self, request: Request, writes: Sequence[Write], later: StoredRequest | None) -> Forecast:
+        """Return what writes would do now, or as a part of the request ``later``. Raise as ``meetings.foresee``."""
+        items, bases = Items(), list["Base"]()
+
+        def add(write: Write) -> None:
+            items.add(self._state, write.command)
+            items.has_steps |= write.plan is not None
+            bases.extend(find_bases(write))
+
+        await self._context.background.for_each(writes, add)
+        return await self._tell(request, Intent(items, [each.command for each in writes], bases, later), WAIT_SECONDS)
+
+    def object(self, write: Write) -> bool:
+        """Hold a direct write until its objections are known. This is a step of the stage ``objections``."""
+        if not self._may_meet(write):
+            return True
+        return self._context.writes.hold(write, partial(self.object_to_all, write.request, [write]))
+
+    async def object_to_all(self, request: Request | None, writes: Sequence[Write]) -> None:
+        """Add the objections to the open changes that direct writes meet. The gate does that for the others."""
+        if request is not None and writes and self._may_meet(writes[0]):
+            forecast = await self.foresee(request, writes, None)
+            if forecast.refusal:  # nobody is to confirm a write that the members refuse
+                raise CommandRefused(forecast.refusal)
+            writes[0].objections += tuple(forecast.objections)
+
+    async def object_to_approval(self, request: Request, approved: StoredRequest) -> list[Objection]:
+        """Return the objections to applying a request now. Its author has confirmed those of its contents."""
+        items, commands = Items(), self._state[Reviews].decode(approved)
+        await self._context.background.for_each(commands, partial(items.add, self._state))
+        own_id = self._state[ChangeStore].find_id(approved.name)
+        forecast = await self._tell(request, Intent(items, commands), WAIT_SECONDS)
+        return [] if forecast.refusal else [each for each in forecast.objections if each.arguments["id"] != own_id]
+
+    def _may_meet(self, write: Write) -> bool:
+        assert write.request is not None, "only requests pass this stage"
+        if not (self._state[Rollouts].active or any(each.stage in PENDING for each in self._state[Reviews])):
+            return False
+        return is_questioned(write.command, is_own_writer(write.request)) and not wants_review(write.request)
+
+    def watch(self, write: Write) -> bool:
+        """Note how the open changes stand before a write that gets a receipt. This is a step of that stage."""
+        if (draft := self._context.writes.receipts.find(write.request)) is not None:
+            if draft not in self._watched:
+                self._watched[draft] = Items(), Survey(self._state)
+            items, before = self._watched[draft]
+            before.add(items.add(self._state, write.command))
+            items.is_indirect |= write.label is not None
+        return True
+
+    async def warn(self, draft: Draft) -> list[str]:
+        """Give a receipt its meetings. See ``Step.warn``."""
+        items, before = self._watched.pop(draft)
+        coming = [each for each in draft.commands if isinstance(each, WithGray | StartChangeRollout)]
+        if "scheduled" in draft.changes.values():  # an approval that writes nothing yet
+            items.written.clear()
+            coming.clear()
+        with trio.move_on_after(draft.wait_seconds), suppress(NacosCoreError):
+            await self._context.own(KeyFollower).follow(items.keys)
+        intent = Intent(items, coming, before=before, was_unchanged=not draft.changes)
+        forecast = await self._tell(draft.request, intent, draft.wait_seconds / 2)
+        draft.meetings = [each for each in forecast.meetings if each.id not in draft.changes]
+        return list_warnings(draft.meetings)
+
+    async def _tell(self, request: Request, intent: Intent, wait_seconds: float) -> Forecast:
+        found, verdicts = foresee(self._state, intent), dict[int, bool]()
+        with trio.move_on_after(wait_seconds), suppress(NacosCoreError):  # the others stay "may-outdate"
+            for each in found.doubts:
+                holds = await self._context.own(KeyFollower).holds(each)
+                verdicts[each.request_id] = holds and verdicts.get(each.request_id, True)
+        if verdicts:
+            found = foresee(self._state, intent, verdicts)
+        viewer = build_viewer(self._context, request)
+        forecast = Forecast(found.is_unchanged, [], found.refusal, [])
+        is_due = intent.request is None or intent.request.at_ms  # otherwise its approval meets the objections
+        is_folder = any(map(applies_folder, intent.commands))
+        for met in found.met:
+            for meeting in word(self._state, viewer, intent.items, [met]):
+                forecast.meetings.append(meeting)
+                if not is_due or isinstance(met.other, str) or (is_folder and is_of_folder(self._state, met.other)):
+                    continue
+                if objection := object_to_meeting(
+                    met.other, meeting, is_unchanged=found.is_unchanged, is_folder=is_folder
+                ):
+                    forecast.objections.append(objection)
+        return forecast

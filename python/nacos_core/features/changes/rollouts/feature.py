@@ -1,0 +1,74 @@
+"""Rollouts of changes in steps, which stop themselves."""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Final
+
+import trio
+
+from nacos_core.features.changes.rollouts import api, commands
+from nacos_core.features.changes.rollouts.notes import Notes
+from nacos_core.features.changes.rollouts.state import Rollouts
+from nacos_core.features.changes.rollouts.tasks import forecast
+from nacos_core.features.changes.rollouts.tasks.driver import RolloutDriver, end_disturbed
+from nacos_core.features.changes.rollouts.tasks.starting import start_planned
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.push.long_poll import WaitingRequest
+from nacos_core.server.writes import Step, Write
+
+
+def _open(host: Host) -> None:
+    host.keep(Notes(host.state[Rollouts]))
+    host.context.cluster_query.answer(forecast.TOPIC, partial(forecast.answer_member, host.context))
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    async def start(request: object, writes: Sequence[Write]) -> None:
+        if any(each.plan for each in writes[:1]):
+            await start_planned(host.context, writes)
+
+    async def end_before_answer(draft: object) -> list[str]:
+        """Keep the word of a receipt at once. Its sender may act on "this write aborts it" in the next moment."""
+        await end_disturbed(host)
+        return []
+
+    yield Step("steps", None, start)
+    yield Step("receipt", None, warn=end_before_answer)
+
+
+async def _start(host: Host) -> None:
+    host.keep_running("rollouts", partial(_run, host))
+
+
+async def _run(host: Host) -> None:
+    """Drive the rollouts while there are any."""
+    rollouts = host.state[Rollouts]
+    while True:
+        host.context.own(Notes).forget_ended()
+        while not rollouts.active:
+            changed = trio.Event()
+            rollouts.on_change = changed.set
+            await changed.wait()
+        await RolloutDriver(host).run()
+
+
+def _note_broken_poll(context: Context, request: WaitingRequest) -> None:
+    if context.state[Rollouts].active:
+        context.own(Notes).note_broken_poll(request.client_ip, request.stored_keys())
+
+
+def _note_redirect(context: Context, connection: int) -> None:
+    context.own(Notes).note_disturbance(trio.current_time())
+
+
+FEATURE: Final = Feature(
+    state=[lambda state: Rollouts()],
+    commands=commands.COMMANDS,
+    endpoints=[api],
+    open=_open,
+    steps=_steps,
+    start=_start,
+    on_redirect=_note_redirect,
+    on_broken_poll=_note_broken_poll,
+)

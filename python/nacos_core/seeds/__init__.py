@@ -1,1 +1,0 @@
-"""Start data from dicts and folders: for servers in tests, and for ``config plan`` and ``apply``."""
