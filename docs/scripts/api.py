@@ -30,7 +30,7 @@ from nacos_core.domain.naming.model import ServicePage
 from nacos_core.features.locks.state import Lock
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
 from nacos_core.node import embedded
-from nacos_core.results import aliases
+from nacos_core.results import conversions
 
 PAGE = Path(__file__).parents[1] / "reference" / "api.md"
 STUB = Path(nacos_core.__file__).with_name("_core.pyi")
@@ -53,10 +53,10 @@ HTTP_METHODS += ("build_connection_pool_key_attributes",)
 SAME_ATTRIBUTES = ("text", *(name for name in nacos_core.Config.__struct_fields__ if name != "content"))
 """Attributes that the configurations of clients and of nodes have in common."""
 CONVERTED = {
-    aliases.Time: "datetime",
-    aliases.OptionalTime: "datetime | None",
-    aliases.Times: "dict[str, datetime]",
-    aliases.Names: "list[str]",
+    conversions.Time: "datetime",
+    conversions.OptionalTime: "datetime | None",
+    conversions.Times: "dict[str, datetime]",
+    conversions.Names: "list[str]",
 }
 
 
@@ -84,7 +84,7 @@ def list_parts() -> Iterator[Entry]:
 def list_results() -> Iterator[Entry]:
     """Yield the types that those parts return, with the types of their fields."""
     modules = [import_module(f"{results.__name__}.{each.name}") for each in iter_modules(results.__path__)]
-    modules.remove(aliases)
+    modules.remove(conversions)
     known = {name: each for module in modules for name, each in vars(module).items() if inspect.isclass(each)}
     known = {name: each for name, each in known.items() if each.__module__.startswith("nacos_core.")}  # not `Any`
     known |= {each.__name__: each for each in (Backup, Description, Finding, StoredInstance)}
@@ -249,7 +249,7 @@ def attributes(value: type) -> dict[str, str]:
                 continue
         if not name.startswith("_"):
             type_name = re.sub(r"^LazyPart\[(.*)]", r"\1", spell_out(type, value))
-            name, type_name, text = prefer_alias(value, name, type_name, text)
+            name, type_name, text = prefer_conversion(value, name, type_name, text)
             type_name = short(type_name).replace(" | ", " or ")
             rows[name] = (
                 f"| `{name}` | {type_name and f'`{type_name}`'} | {inline(text)[:1].upper()}{inline(text)[1:]} |"
@@ -257,14 +257,12 @@ def attributes(value: type) -> dict[str, str]:
     return rows
 
 
-def prefer_alias(owner: type, name: str, type_name: str, text: str) -> tuple[str, str, str]:
-    """Return name, type and description of a field, or those of its alias."""
-    for alias_name, alias in vars(owner).items():
-        if isinstance(alias, aliases.Alias) and alias.field == name:
-            if type(alias) is aliases.Alias:
-                return alias_name, type_name, text
+def prefer_conversion(owner: type, name: str, type_name: str, text: str) -> tuple[str, str, str]:
+    """Return name, type and description of a field, or those of its conversion."""
+    for other_name, conversion in vars(owner).items():
+        if isinstance(conversion, conversions.Conversion) and conversion.field == name:
             text = re.sub(r"^(Milliseconds since 1970|In ms)[^.]*\.|,? in (ms|milliseconds since 1970)\b", "", text)
-            return alias_name, CONVERTED[type(alias)], re.sub(r"\b0\b", "None", text)
+            return other_name, CONVERTED[type(conversion)], re.sub(r"\b0\b", "None", text)
     return name, type_name, text
 
 

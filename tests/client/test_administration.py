@@ -125,7 +125,7 @@ def test_empty_name_does_not_mean_all_users(client):
     client.roles.grant("devs", "ann")
     with pytest.raises(nacos_core.NotFound):
         client.roles.revoke("devs", "")
-    assert [each.users for each in client.roles.list() if each.role == "devs"] == [["ann"]]
+    assert [each.users for each in client.roles.list() if each.name == "devs"] == [["ann"]]
 
 
 def test_plan_with_errors_or_without_consent_is_not_applied(client, tmp_path):

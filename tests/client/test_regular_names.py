@@ -11,8 +11,8 @@ import pytest
 import nacos_core
 from nacos_core import results
 from nacos_core.consensus.raft.driver import RaftDriver
-from nacos_core.results.aliases import Alias
 from nacos_core.results.config import HistoryEvent
+from nacos_core.results.conversions import Conversion
 from support.node_thread import NodeThread
 from support.paths import ROOT
 from support.patience import PATIENCE_S
@@ -49,18 +49,19 @@ def test_results_return_the_arguments_under_their_names(client):
 
 @pytest.mark.parametrize("time", [1_700_000_000_000, "2023-11-14T22:13:20.000+0000", "2023-11-15T06:13:20.000+08:00"])
 def test_time_of_an_event_is_a_datetime_at_any_server(time):
-    event = HistoryEvent(id="1", data_id="a", group="G", operation="I", time=time, source_ip="", source_user="")
+    event = HistoryEvent(id="1", data_id="a", group="G", operation="I", time=time, source_ip="", user="")
     assert event.changed_at == datetime(2023, 11, 14, 22, 13, 20, tzinfo=UTC)
 
 
-def test_each_field_with_a_name_of_the_protocol_has_an_alias():
+def test_fields_have_the_names_and_types_of_arguments():
     modules = [import_module(f"{results.__name__}.{each.name}") for each in iter_modules(results.__path__)]
     types = {each for module in modules for each in vars(module).values() if hasattr(each, "__struct_fields__")}
     irregular = re.compile(r"namespace_id|(group|service|app)_name|source_user|author|(\w+_)?time|\w+_since")
     assert len(types) > 50
     for type in types:
-        aliased = {each.field for name in dir(type) if isinstance(each := getattr(type, name, None), Alias)}
-        assert set(filter(irregular.fullmatch, type.__struct_fields__)) <= aliased <= set(type.__struct_fields__), type
+        fields = set(type.__struct_fields__)
+        converted = {each.field for name in dir(type) if isinstance(each := getattr(type, name, None), Conversion)}
+        assert set(filter(irregular.fullmatch, fields)) <= converted <= fields, type
 
 
 @pytest.mark.parametrize(

@@ -204,5 +204,5 @@ def test_import_creates_a_namespace_only_after_a_confirmation(server, tmp_path):
     archive = pack(tmp_path / "all.zip", "a")
     with server.client(namespace="prdo", request_timeout_seconds=PATIENCE_S) as client:
         assert codes_of(lambda: client.config.import_archive(archive)) == ["unknown-namespace"]
-        assert [each.namespace for each in client.namespaces.list()] == ["public"]
+        assert [each.id for each in client.namespaces.list()] == ["public"]
         assert client.config.import_archive(archive, force=True).state == "done"

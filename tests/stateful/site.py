@@ -225,14 +225,14 @@ class Site(ExitStack):
             if stored := client.config.stored(item.name):
                 items[item] = parse(stored.content) | {"description": stored.description or ""}
             for each in client.gray.list(item.name):
-                if each.release.gray_name != RELEASE:
+                if each.release.name != RELEASE:
                     items[item.twin("gray")] = parse(each.version.content) | {"percent": float(each.release.rule)}
         for namespace in NAMESPACES:
             values = self.client(ADMIN, namespace).values
             for each in values.list():
-                if each.namespace_id == namespace:
-                    text = values.reveal(each.name) if each.is_secret else each.value
-                    keys = {"text": text, "is_secret": each.is_secret, "shared_with": tuple(each.shared_with)}
+                if each.namespace == namespace:
+                    text = values.reveal(each.name) if each.secret else each.text
+                    keys = {"text": text, "is_secret": each.secret, "shared_with": tuple(each.shared_with)}
                     items[Item("value", namespace, each.name)] = keys
         return items
 

@@ -148,7 +148,7 @@ class World:
             return None  # the comparison after each step finds it if it takes effect later
         (row,) = rows
         if change.action in ("import", "clone") and row.state == "done":  # each item is a write of its own
-            written = {Item(it.type, it.namespace_id, it.name) for it in row.items}
+            written = {Item(it.type, it.namespace, it.name) for it in row.items}
             change.meant = {item: keys for item, keys in change.meant.items() if item in written}
         state = "running" if row.state == "waiting" else row.state
         self._judge_result(change, nacos_core.Change(row.change_id, state))
@@ -218,7 +218,7 @@ class World:
         }
         if needless:
             kept = {
-                Item(it.type, it.namespace_id, it.name) for it in self.site.client().changes.get(change.id).change.items
+                Item(it.type, it.namespace, it.name) for it in self.site.client().changes.get(change.id).change.items
             }
             change.meant = {item: keys for item, keys in change.meant.items() if item not in needless - kept}
 
@@ -337,7 +337,7 @@ class World:
             return
         require(not (found.missing and self.is_recent(change)), "a recent change has its difference", change)
         for each in found.changes:
-            shown = [text for text in self.model.list_masked_texts(each.namespace_id) if text in each.difference]
+            shown = [text for text in self.model.list_masked_texts(each.namespace) if text in each.difference]
             require(not shown, "a secret stays masked", change, each)
 
     def check_event(self, change: Change, item: Item):

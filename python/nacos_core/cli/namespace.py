@@ -33,10 +33,10 @@ def list_namespaces(out: Printer, client: BlockingClient) -> None:
     """List the namespaces, with the number of their configurations."""
     found, protected = list(client.namespaces.list()), {}
     with suppress(nacos_core.ServerRefused):
-        protected = {each.namespace_id: each for each in client.namespaces.protections()}
-    out.result([out.merge(it, protection=protected[it.namespace]) if it.namespace in protected else it for it in found])
+        protected = {each.namespace: each for each in client.namespaces.protections()}
+    out.result([out.merge(it, protection=protected[it.id]) if it.id in protected else it for it in found])
     heads = ("NAMESPACE", "NAME", "CONFIGURATIONS", "DESCRIPTION")
-    rows = [(namespace_of(it.namespace), it.namespace_show_name, it.config_count, it.namespace_desc) for it in found]
+    rows = [(namespace_of(it.id), it.name, it.config_count, it.description) for it in found]
     if protected:
         out.table((*heads, "REVIEW"), [(*row, _describe(protected.get(row[0]))) for row in rows])
     else:
@@ -89,4 +89,4 @@ def _describe(protection: ProtectedNamespace | None) -> str:
         return ""
     lists = (("roles", protection.exempt_roles), ("groups", protection.exempt_groups))
     exemptions = [f"exempt {kind}: {', '.join(names)}" for kind, names in lists if names]
-    return "; ".join(["protected with the AI registry" if protection.ai_registry else "protected", *exemptions])
+    return "; ".join(["protected with the AI registry" if protection.ai else "protected", *exemptions])

@@ -46,7 +46,7 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
     if found.rejections:
         out.heading("Rejected configurations: `nacos-core config delivery` says why", "red")
         rows = [
-            (_name(it.group_name, it.data_id), it.namespace_id, count_of(it.rejected_count, "client"))
+            (_name(it.group, it.data_id), it.namespace, count_of(it.rejected_count, "client"))
             for it in found.rejections
         ]
         out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
@@ -77,7 +77,7 @@ def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
         return
     out.heading("Persistent instances whose health is not checked", "red")
     rows = [
-        (_name(it.group_name, it.service_name), it.namespace_id, format_address(it.ip, it.port), it.reason)
+        (_name(it.group, it.service), it.namespace, format_address(it.ip, it.port), it.reason)
         for it in instances[:_SHOWN_COUNT]
     ]
     out.table(("SERVICE", "NAMESPACE", "ADDRESS", "WHY"), rows)
@@ -90,14 +90,14 @@ def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
 
 def _describe_stale(it: StaleClient) -> tuple[str, ...]:
     names = ", ".join(_name(*each) for each in it.names) or "unknown"
-    return it.application, it.address, it.version, it.namespace_id, names
+    return it.application, it.address, it.version, it.namespace, names
 
 
 def _describe_service(it: TroubledService) -> tuple[str, ...]:
     healthy = f"{it.healthy_count} of {max(it.expected_count, it.instances_count)}"
     return (
-        _name(it.group_name, it.service_name),
-        it.namespace_id,
+        _name(it.group, it.service),
+        it.namespace,
         it.state,
         healthy,
         format_time(it.time or ""),

@@ -5,7 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.results.accounts import Right
-from nacos_core.results.aliases import OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 
 EndCause: TypeAlias = Literal["expired", "password", "key", "disabled", "access-token"]
 

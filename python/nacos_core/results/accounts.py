@@ -2,7 +2,7 @@
 
 import msgspec
 
-from nacos_core.results.aliases import Alias, Time, Times
+from nacos_core.results.conversions import Time, Times
 
 
 class ListedToken(msgspec.Struct):
@@ -35,10 +35,8 @@ class CreatedToken(msgspec.Struct, rename="camel"):
 class User(msgspec.Struct):
     """A user with its roles."""
 
-    username: str
+    name: str = msgspec.field(name="username")
     roles: list[str]
-
-    name = Alias[str]("username")
 
 
 class Right(msgspec.Struct):
@@ -51,11 +49,9 @@ class Right(msgspec.Struct):
 class Role(msgspec.Struct):
     """A role with its users and permissions."""
 
-    role: str
+    name: str = msgspec.field(name="role")
     users: list[str]
     permissions: list[Right]
-
-    name = Alias[str]("role")
 
 
 class Permission(msgspec.Struct):

@@ -5,7 +5,7 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.results.aliases import Alias, Time
+from nacos_core.results.conversions import Time
 
 Kind: TypeAlias = Literal["mcp", "agent", "prompt", "skill", "agentspec"]
 MAIN_FILES: Final = {
@@ -21,8 +21,8 @@ Scope: TypeAlias = Literal["PUBLIC", "PRIVATE"]
 class AiSummary(msgspec.Struct, rename="camel"):
     """A resource in a list."""
 
-    namespace_id: str
-    resource_type: str
+    namespace: str = msgspec.field(name="namespaceId")
+    kind: str = msgspec.field(name="resourceType")
     name: str
     description: str
     tags: list[str]
@@ -36,8 +36,6 @@ class AiSummary(msgspec.Struct, rename="camel"):
     update_time: int
     writable: bool
 
-    namespace = Alias[str]("namespace_id")
-    kind = Alias[str]("resource_type")
     changed_at = Time("update_time")
 
 
@@ -49,12 +47,11 @@ class AiVersion(msgspec.Struct, rename="camel"):
 
     version: str
     status: Status
-    author: str
+    user: str = msgspec.field(name="author")
     message: str
     create_time: int
     update_time: int
 
-    user = Alias[str]("author")
     created_at = Time("create_time")
     changed_at = Time("update_time")
 

@@ -6,8 +6,8 @@ import msgspec
 
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
-from nacos_core.results.aliases import Alias, Time
 from nacos_core.results.changes import ChangeRow
+from nacos_core.results.conversions import Time
 from nacos_core.results.values import ValueUser
 
 
@@ -71,21 +71,16 @@ Effect: TypeAlias = Literal["replaced", "repeated", "earlier", "blocking", "left
 class ConfigName(msgspec.Struct, rename="camel"):
     """A configuration in a plan."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class ValueName(msgspec.Struct, rename="camel"):
     """A value in a plan."""
 
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     name: str
-
-    namespace = Alias[str]("namespace_id")
 
 
 class OldAndNew(msgspec.Struct):
@@ -99,38 +94,30 @@ class PlannedConfig(msgspec.Struct, rename="camel"):
     """A configuration that differs from the folder."""
 
     action: Action
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     attributes: dict[str, OldAndNew]
     diff: str
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class PlannedValue(msgspec.Struct, rename="camel"):
     """A value that differs from the folder, with the templates that it fills in."""
 
     action: Action
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     name: str
     attributes: dict[str, OldAndNew]
     users: list[ValueUser]
-
-    namespace = Alias[str]("namespace_id")
 
 
 class DriftedItem(VersionStanding, kw_only=True):
     """A configuration or value whose change on the server an apply would undo."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     name: str
     action: str
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class FoundDrift(msgspec.Struct, rename="camel"):

@@ -6,7 +6,7 @@ import msgspec
 
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
-from nacos_core.results.aliases import Alias, OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
 
@@ -36,21 +36,19 @@ class ChangedInstance(msgspec.Struct, rename="camel"):
 
     ip: str
     port: int
-    cluster_name: str
+    cluster: str = msgspec.field(name="clusterName")
     enabled: list[bool | None] | None
     weight: list[float | None] | None
     metadata_keys: list[str]
     """The keys whose values have changed."""
-
-    cluster = Alias[str]("cluster_name")
 
 
 class ChangedItem(msgspec.Struct, rename="camel"):
     """A configuration, a value, an instance or a resource of the AI registry in a change."""
 
     type: ItemType
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     name: str
     """Data id, or name of the value, the service or the resource."""
     operation: str
@@ -64,9 +62,6 @@ class ChangedItem(msgspec.Struct, rename="camel"):
     """The first keys of a changed configuration whose values differ, with secrets masked."""
     keys_count: int | None = None
     """The number of all such keys. Null without the parameter `keys=true`, and if the versions cannot be compared."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class ChangeClients(msgspec.Struct, rename="camel"):
@@ -191,17 +186,14 @@ class NewChange(msgspec.Struct, rename="camel", omit_defaults=True):
 class PlannedItem(msgspec.Struct, rename="camel"):
     """A configuration or a value as an open change will leave it."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     """Empty for a value."""
     name: str
     md5: str | None
     """Of the content or the text. Empty after a removal; null if the user may not read it."""
     fields: dict[str, str] = {}
     """Its type and the attributes that are set."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class PlannedChange(msgspec.Struct, rename="camel"):

@@ -5,7 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.results.aliases import OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 
 
 class RaftGroup(msgspec.Struct, rename="camel"):

@@ -4,7 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.results.aliases import Alias, Names, OptionalTime, Time
+from nacos_core.results.conversions import Names, OptionalTime, Time
 
 
 class Name(msgspec.Struct, rename="camel", omit_defaults=True, frozen=True, gc=False):
@@ -39,10 +39,10 @@ class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
 class GrayRelease(msgspec.Struct, rename="camel"):
     """A gray release without its content."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
-    gray_name: str
+    name: str = msgspec.field(name="grayName")
     kind: str
     """beta, tag, label, percent, tagv2 or tagv2-multi; step for a part of a rollout."""
     rule: str
@@ -52,9 +52,6 @@ class GrayRelease(msgspec.Struct, rename="camel"):
     time: int
     user: str | None
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    name = Alias[str]("gray_name")
     changed_at = Time("time")
 
 
@@ -112,7 +109,7 @@ class ListeningClient(msgspec.Struct, rename="camel"):
     client_id: str | None = None
     """Null for clients that poll over HTTP, like the port, the application and the version."""
     client_port: int | None = None
-    app_name: str | None = None
+    application: str | None = msgspec.field(default=None, name="appName")
     version: str | None = None
     gray_name: str | None = None
     """The gray release that the client gets."""
@@ -124,7 +121,6 @@ class ListeningClient(msgspec.Struct, rename="camel"):
     reason: str = ""
     """Why the client has rejected the version."""
 
-    application = Alias[str | None]("app_name")
     replaced_at = OptionalTime("behind_since")
 
 
@@ -147,13 +143,12 @@ class OtherRejection(msgspec.Struct, rename="camel"):
     """The rejection of a current version by a client that does not listen, such as one that failed at its start."""
 
     client_ip: str
-    app_name: str
+    application: str = msgspec.field(name="appName")
     md5: str
     gray_name: str | None
     reason: str
     reported: int
 
-    application = Alias[str]("app_name")
     reported_at = Time("reported")
 
 
@@ -164,7 +159,7 @@ class StaleClient(msgspec.Struct, rename="camel"):
     application: str
     version: str
     """Of its library. Empty for a client that polls over HTTP, like the application."""
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     kind: Literal["config", "naming"]
     names: list[tuple[str, str]]
     """Group and name of each configuration or service that it lacks. Empty if the server cannot know them."""
@@ -172,8 +167,6 @@ class StaleClient(msgspec.Struct, rename="camel"):
     """A code of docs/reference/delivery.md."""
     text: str
     """The cause and the remedy."""
-
-    namespace = Alias[str]("namespace_id")
 
     @property
     def is_trouble(self) -> bool:
@@ -225,14 +218,13 @@ class HistoryEvent(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     time: int | str
     """Milliseconds since 1970, or a text in the format of the server."""
     source_ip: str
-    source_user: str
+    user: str = msgspec.field(name="sourceUser")
     content: str | None = None
     """The content before the event; for I, the new content. Set only in a request for a single event."""
     message: str = ""
     """The reason that the author gave. Nacos reports it only in a request for a single event."""
 
     changed_at = Time("time")
-    user = Alias[str]("source_user")
 
     @property
     def change_id(self) -> str:
@@ -274,8 +266,8 @@ class ChangedRelease(msgspec.Struct):
 class DeliverySummary(msgspec.Struct, rename="camel"):
     """Number of listeners of a configuration."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     exists: bool
     modify_time: int
@@ -289,8 +281,6 @@ class DeliverySummary(msgspec.Struct, rename="camel"):
     rejected_count: int = 0
     """Clients that have rejected a current version, including those that do not listen."""
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
     changed_at = OptionalTime("modify_time")
 
 
@@ -310,16 +300,13 @@ class FoundDeliveries(msgspec.Struct, rename="camel"):
 class Place(msgspec.Struct, frozen=True, rename="camel"):
     """The namespace and the group of a configuration."""
 
-    namespace_id: str
-    group_name: str
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
 
     def describe(self, asked: Place) -> str:
         """Name the namespace, and the group unless it is the one that was asked for."""
-        group = "" if self.group_name == asked.group_name else f" with group {self.group_name}"
-        return f"namespace {self.namespace_id}{group}"
+        group = "" if self.group == asked.group else f" with group {self.group}"
+        return f"namespace {self.namespace}{group}"
 
 
 class Waiting(Place, frozen=True, rename="camel"):

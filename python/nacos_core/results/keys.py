@@ -7,7 +7,7 @@ import msgspec
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
-from nacos_core.results.aliases import Time
+from nacos_core.results.conversions import Time
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
 Spelling: TypeAlias = Literal["auto", "kept", "text", "json", "boolean", "number"]

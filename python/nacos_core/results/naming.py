@@ -5,7 +5,7 @@ from typing import Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.results.aliases import Alias, OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 
 Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
 
@@ -38,7 +38,7 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
     """In ms."""
     ip: str
     port: int
-    cluster_name: str
+    cluster: str = msgspec.field(name="clusterName")
     kind: Kind
     reason: str
     """See the table of reasons in the reference."""
@@ -52,7 +52,6 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
     """On the oldest event of an instance: how many older ones are no longer kept."""
 
     changed_at = Time("time")
-    cluster = Alias[str]("cluster_name")
 
     @property
     def address(self) -> str:
@@ -95,9 +94,9 @@ class Neighbour(msgspec.Struct, rename="camel"):
     name: str
     kind: CallerKind
     """What names it: the first service that it has registered, its application, or its IP address."""
-    namespace_id: str
-    group_name: str
-    service_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
     """These three are empty unless it is a service."""
     subscribers_count: int = 0
     """Connections that are subscribed now."""
@@ -106,9 +105,6 @@ class Neighbour(msgspec.Struct, rename="camel"):
     state: State = "well"
     """That of a service."""
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    service = Alias[str]("service_name")
     last_seen_at = OptionalTime("last_seen_time")
 
 
@@ -138,13 +134,10 @@ class Callers(msgspec.Struct, rename="camel", kw_only=True):
 class NearestRule(msgspec.Struct, rename="camel"):
     """The minimum of a service, or with empty names that of the namespace."""
 
-    group_name: str
-    service_name: str
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
     minimum: int
     """Clients get only the instances of their own site while at least this many of them serve. 0: they get all."""
-
-    group = Alias[str]("group_name")
-    service = Alias[str]("service_name")
 
 
 class NearestRules(msgspec.Struct, rename="camel"):
@@ -162,15 +155,13 @@ class WaitingSubscriber(msgspec.Struct, frozen=True, rename="camel"):
 
     ip: str
     port: int
-    app_name: str
+    application: str = msgspec.field(name="appName")
     agent: str
     member: str
     state: Literal["connected", "disconnected", "udp"]
     """``disconnected``: its connection closed first, and it has not subscribed again at any member."""
     service: Key | None = None
     """Namespace, group and name of the first service that it has registered, if the user may read that."""
-
-    application = Alias[str]("app_name")
 
 
 class DrainReport(msgspec.Struct, rename="camel"):
@@ -193,9 +184,9 @@ class DrainReport(msgspec.Struct, rename="camel"):
 class TroubledService(msgspec.Struct, rename="camel"):
     """A service that is down, has lost much of its capacity, or has an instance that keeps failing."""
 
-    namespace_id: str
-    group_name: str
-    service_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
     state: State
     departures_count: int
     """Failures within an hour if it is down, otherwise within ten minutes."""
@@ -209,40 +200,29 @@ class TroubledService(msgspec.Struct, rename="camel"):
     expected_count: int
     """Serving instances if none had been lost."""
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    service = Alias[str]("service_name")
     changed_at = OptionalTime("time")
 
 
 class LargeList(msgspec.Struct, rename="camel"):
     """A service whose instance list is near or above the size that gRPC clients accept."""
 
-    namespace_id: str
-    group_name: str
-    service_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
     text: str
     """The problem and its remedy."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    service = Alias[str]("service_name")
 
 
 class UncheckedInstance(msgspec.Struct, frozen=True, order=True, rename="camel"):
     """A persistent instance whose health check cannot run, so that it may be dead although it is listed as healthy."""
 
-    namespace_id: str
-    group_name: str
-    service_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
     ip: str
     port: int
     cluster_name: str
     reason: str
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    service = Alias[str]("service_name")
 
 
 class UncheckedInstances(msgspec.Struct, rename="camel"):

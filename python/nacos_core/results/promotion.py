@@ -4,8 +4,6 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.results.aliases import Alias
-
 Presence: TypeAlias = Literal["missing", "extra", "different"]
 
 
@@ -25,14 +23,12 @@ class KeyDifference(msgspec.Struct):
 class ConfigDifference(msgspec.Struct, rename="camel"):
     """A configuration that the target lacks, has alone, or has with other values."""
 
-    group_name: str
+    group: str = msgspec.field(name="groupName")
     data_id: str
     state: Presence
     keys: list[KeyDifference] = []
     obstacle: str = ""
     """Why two different contents cannot be compared by key."""
-
-    group = Alias[str]("group_name")
 
 
 class KeyPromotion(msgspec.Struct):

@@ -4,7 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.results.aliases import Alias, OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 
 Action: TypeAlias = Literal[
     "publish",
@@ -32,25 +32,21 @@ class ChangedField(msgspec.Struct):
 class ReviewedValue(msgspec.Struct, rename="camel"):
     """A value that the new version of a configuration uses."""
 
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     name: str
-    is_secret: bool
-    value: str | None
+    secret: bool = msgspec.field(name="isSecret")
+    text: str | None = msgspec.field(name="value")
     """Its text when the request was made or renewed. Null for a secret, for users who may not edit the configuration,
     if the request or an earlier scheduled change sets it, and if that text is no longer kept."""
     has_changed: bool
     """It has changed since, which outdates a pending request."""
 
-    namespace = Alias[str]("namespace_id")
-    secret = Alias[bool]("is_secret")
-    text = Alias[str | None]("value")
-
 
 class ReviewedChange(msgspec.Struct, rename="camel"):
     """The difference that a request makes to one configuration, or to one resource of the AI registry."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     """For a resource: ``ai-`` and its kind."""
     data_id: str
     """For a resource: its name."""
@@ -61,16 +57,12 @@ class ReviewedChange(msgspec.Struct, rename="camel"):
     fields: list[ChangedField]
     difference: str
     """Of the content or the files, as ``diff -u`` prints it."""
-    resource_type: str
+    kind: str = msgspec.field(name="resourceType")
     """The kind of a resource; empty for a configuration."""
     running_releases: list[str] = []
     """While the request is pending: gray releases whose clients will not get this change. A removal ends them."""
     used_values: list[ReviewedValue] = []
     """The values that the new version refers to. If one changes, the request is outdated."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-    kind = Alias[str]("resource_type")
 
 
 Stage: TypeAlias = Literal["draft", "open", "scheduled", "applied", "rejected", "withdrawn"]
@@ -85,7 +77,7 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     state: Stage
     is_stale: bool
     """Its base or a value that it uses has changed, so its author must renew it."""
-    author: str
+    user: str = msgspec.field(name="author")
     message: str
     namespaces: list[str]
     first_data_id: str
@@ -99,7 +91,6 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     comment: str
     change_id: str
 
-    user = Alias[str]("author")
     created_at = Time("create_time")
     changed_at = Time("modify_time")
     at = OptionalTime("scheduled_time")

@@ -4,7 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.results.aliases import Alias, OptionalTime, Time
+from nacos_core.results.conversions import OptionalTime, Time
 
 Ending: TypeAlias = Literal["finished", "taken-back", "aborted"]
 
@@ -81,8 +81,8 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
 
     id: int
     """The number of the rollout. `change_id` names its change."""
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     state: Phase
     reason: str
@@ -109,8 +109,6 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     values_count: int
     reason_parts: list[ReasonPart] = []
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
     started_at = Time("start_time")
     next_step_at = OptionalTime("due_time")
     ended_at = OptionalTime("end_time")

@@ -4,16 +4,16 @@ import msgspec
 
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
-from nacos_core.results.aliases import Alias, Time
+from nacos_core.results.conversions import Time
 
 
 class NamedValue(msgspec.Struct, rename="camel"):
     """A named value."""
 
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     name: str
-    is_secret: bool
-    value: str | None
+    secret: bool = msgspec.field(name="isSecret")
+    text: str | None = msgspec.field(name="value")
     """Null for a secret."""
     shared_with: list[str]
     revision: int
@@ -29,30 +29,24 @@ class NamedValue(msgspec.Struct, rename="camel"):
     may_use: bool
     """The caller may refer to it."""
 
-    namespace = Alias[str]("namespace_id")
-    secret = Alias[bool]("is_secret")
-    text = Alias[str | None]("value")
     changed_at = Time("time")
 
 
 class ValueUser(msgspec.Struct, rename="camel"):
     """A configuration or gray release that refers to a value."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     release: str
     """Name of the gray release; empty for the formal version."""
     hidden_by: list[str]
     """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
 
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
-
     @property
     def key(self) -> Key:
         """Namespace, group and data id."""
-        return self.namespace_id, self.group_name, self.data_id
+        return self.namespace, self.group, self.data_id
 
     @property
     def name(self) -> str:
@@ -66,14 +60,13 @@ class ValueVersion(msgspec.Struct, rename="camel"):
     revision: int
     """Id of the apply that made the change."""
     change_id: str
-    value: str | None
+    text: str | None = msgspec.field(name="value")
     """Null for a secret, and after a removal."""
     time: int
     user: str | None
     message: str
     is_removal: bool
 
-    text = Alias[str | None]("value")
     changed_at = Time("time")
 
 
@@ -93,7 +86,7 @@ class ValueDetails(msgspec.Struct, rename="camel"):
     def versions(self) -> list[ValueVersion]:
         """The current version, and then the earlier ones."""
         now = self.value
-        current = ValueVersion(now.revision, now.change_id, now.value, now.time, now.user, now.message, False)
+        current = ValueVersion(now.revision, now.change_id, now.text, now.time, now.user, now.message, False)
         return [current, *self.history]
 
 
@@ -114,14 +107,11 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
 class Reference(msgspec.Struct, rename="camel"):
     """A value that a template refers to."""
 
-    namespace_id: str
+    namespace: str = msgspec.field(name="namespaceId")
     name: str
-    is_secret: bool
+    secret: bool = msgspec.field(name="isSecret")
     is_missing: bool
     may_use: bool
-
-    namespace = Alias[str]("namespace_id")
-    secret = Alias[bool]("is_secret")
 
 
 class Preview(msgspec.Struct, rename="camel"):
@@ -136,8 +126,8 @@ class Preview(msgspec.Struct, rename="camel"):
 class SecretPlace(msgspec.Struct, rename="camel"):
     """A line of a configuration that has a secret."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     line: int
     setting: str
@@ -145,9 +135,6 @@ class SecretPlace(msgspec.Struct, rename="camel"):
     """About a secret that is moved."""
     reason: str | msgspec.UnsetType = msgspec.UNSET
     """Why a secret is left."""
-
-    namespace = Alias[str]("namespace_id")
-    group = Alias[str]("group_name")
 
 
 class ExtractedSecret(msgspec.Struct, rename="camel"):

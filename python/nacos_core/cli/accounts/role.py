@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from nacos_core.results.accounts import Role
 
 _SHOWN_COUNT: Final = 20
-ROLES: Final = live_names(lambda client, _: (each.role for each in client.roles.list()))
+ROLES: Final = live_names(lambda client, _: (each.name for each in client.roles.list()))
 
 main: Final = Group("role", "Show and change the roles of users of a running server (nacos-core, or Nacos 3 or newer).")
 
@@ -29,11 +29,11 @@ def list_roles(out: Printer, client: BlockingClient, details: bool) -> None:
     """List the roles with their users and permissions."""
 
     def row(each: Role) -> tuple[str, ...]:
-        return each.role, " ".join(each.users), ", ".join(f"{it.action} {it.resource}" for it in each.permissions)
+        return each.name, " ".join(each.users), ", ".join(f"{it.action} {it.resource}" for it in each.permissions)
 
     roles, heads = client.roles.list(), ("ROLE", "USERS", "PERMISSIONS")
     if found := load_details(out, client, details):
-        show_list(out, roles, heads, row, networks=lambda it: found.role_networks.get(it.role, []))
+        show_list(out, roles, heads, row, networks=lambda it: found.role_networks.get(it.name, []))
     else:
         out.items(roles, heads, row)
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
     from nacos_core.results.accounts import User
 
-USERS: Final = live_names(lambda client, _: (each.username for each in client.users.list()))
+USERS: Final = live_names(lambda client, _: (each.name for each in client.users.list()))
 _OVERLAP: Final = kinds.seconds(1, OVERLAP_SECONDS_MAX)
 _NEXT: Final = (
     "Next, `nacos-core role add ROLE {user}` gives the user a role, and `nacos-core permission add ROLE 'shop:*:*' r` "
@@ -36,7 +36,7 @@ def list_users(out: Printer, client: BlockingClient, details: bool) -> None:
     """List the users with their roles."""
 
     def row(each: User) -> tuple[str, ...]:
-        return each.username, " ".join(each.roles)
+        return each.name, " ".join(each.roles)
 
     users, heads = client.users.list(), ("USER", "ROLES")
     if found := load_details(out, client, details):
@@ -45,8 +45,8 @@ def list_users(out: Printer, client: BlockingClient, details: bool) -> None:
             users,
             heads,
             row,
-            lastUse=lambda it: found.user_uses.get(it.username),
-            disabled=lambda it: it.username in found.disabled_users,
+            lastUse=lambda it: found.user_uses.get(it.name),
+            disabled=lambda it: it.name in found.disabled_users,
         )
     else:
         out.items(users, heads, row)

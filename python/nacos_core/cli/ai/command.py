@@ -50,7 +50,7 @@ def list_resources(out: Printer, client: BlockingClient, kind: Kind | None, name
     """List the resources."""
 
     def row(it: AiSummary) -> list[str]:
-        texts = it.resource_type, it.name, it.latest, it.draft, it.scope, it.owner, it.description
+        texts = it.kind, it.name, it.latest, it.draft, it.scope, it.owner, it.description
         return [" ".join((each or "").split())[:128] for each in texts]
 
     if not (found := list(client.ai.list(kind, name=name))):
@@ -66,7 +66,7 @@ def show(out: Printer, client: BlockingClient, kind: Kind, name: str) -> None:
 
     def row(each: AiVersion) -> tuple[str, ...]:
         labels = sorted(label for label, version in found.labels.items() if version == each.version)
-        return each.version, each.status, ", ".join(labels), each.author, each.message
+        return each.version, each.status, ", ".join(labels), each.user, each.message
 
     found = client.ai.get(kind, name)
     lines = {

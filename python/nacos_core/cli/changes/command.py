@@ -186,7 +186,7 @@ review.add_decisions(main, _of_one)
 def _print_items(out: Printer, change: ChangeRow) -> None:
     items = [(describe_item(each), each) for each in change.items]
     items += [(f"filled in {each.name}", each) for each in change.filled]
-    rows = [(text, each.namespace_id, each.group_name, each.event_id or None) for text, each in items]
+    rows = [(text, each.namespace, each.group, each.event_id or None) for text, each in items]
     heads = ("WHAT", "NAMESPACE", "GROUP") if out.is_for_person else ("WHAT", "NAMESPACE", "GROUP", "EVENT")
     out.table(heads, (each[: len(heads)] for each in rows))
     if (rest_count := change.items_count + change.filled_count - len(rows)) > 0:

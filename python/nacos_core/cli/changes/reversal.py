@@ -18,7 +18,7 @@ def print_reversed(out: Printer, changes: list[ReviewedChange]) -> None:
     for each in changes:
         verb = "restores" if each.existed else "removes"
         release = f"the gray release {each.gray_name} of " if each.gray_name else ""
-        name = "/".join(filter(None, (each.namespace_id, each.group_name, each.data_id)))  # a value has no group
+        name = "/".join(filter(None, (each.namespace, each.group, each.data_id)))  # a value has no group
         out.heading(f"The undo {verb} {release}{name}:")
         out.verbatim(*(f"{it.name}: {it.after or '(none)'} -> {it.before or '(none)'}" for it in each.fields))
         out.patch(reverse_patch(each.difference))

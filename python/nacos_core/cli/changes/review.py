@@ -106,9 +106,9 @@ def _confirm(out: Printer, shown: ShownRequest) -> int:
 
 
 def _describe_change(change: ReviewedChange) -> str:
-    if change.resource_type:
-        return f"{change.resource_type} {change.namespace_id}/{change.data_id}"
-    name = "/".join(filter(None, (change.namespace_id, change.group_name, change.data_id)))  # a value has no group
+    if change.kind:
+        return f"{change.kind} {change.namespace}/{change.data_id}"
+    name = "/".join(filter(None, (change.namespace, change.group, change.data_id)))  # a value has no group
     return f"{change.action} {name}" + (change.gray_name and f", release {change.gray_name}")
 
 
@@ -116,13 +116,13 @@ def _describe_releases(shown: ShownRequest) -> Iterator[str]:
     for each in shown.changes:
         effect = "runs, and its clients do not get this change" if each.remains else "ends with the removal"
         for name in each.running_releases:
-            yield f"the gray release {name} of {each.namespace_id}/{each.group_name}/{each.data_id} {effect}"
+            yield f"the gray release {name} of {each.namespace}/{each.group}/{each.data_id} {effect}"
 
 
 def _print(out: Printer, shown: ShownRequest) -> None:
     it = shown.request
     out.text(f"{it.change_id}, revision {it.revision}: {describe_request(it)}")
-    lines = [("author", it.author), ("message", it.message), ("reviewer", it.reviewer), ("comment", it.comment)]
+    lines = [("author", it.user), ("message", it.message), ("reviewer", it.reviewer), ("comment", it.comment)]
     print_difference(out, shown, lines, 9)
 
 
@@ -148,8 +148,8 @@ def print_changes(out: Printer, changes: list[ReviewedChange]) -> None:
         out.text("", _describe_change(each) + (" (removed)" if not each.remains else "" if each.existed else " (new)"))
         out.verbatim(*(f"{it.name}: {it.before or '(none)'} -> {it.after or '(none)'}" for it in each.fields))
         for value in each.used_values:
-            text = "(secret)" if value.is_secret else "(not shown)" if value.value is None else repr(value.value)
+            text = "(secret)" if value.secret else "(not shown)" if value.text is None else repr(value.text)
             out.verbatim(
-                f"uses {value.namespace_id}/{value.name}: {text}" + ", which has changed since" * value.has_changed
+                f"uses {value.namespace}/{value.name}: {text}" + ", which has changed since" * value.has_changed
             )
         out.patch(each.difference.split("\n")[:-1])

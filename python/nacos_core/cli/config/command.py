@@ -151,7 +151,7 @@ def history(out: Printer, client: BlockingClient, data_id: str, group: str, coun
             _name_operation(each),
             format_time(each.time),
             each.source_ip,
-            each.source_user,
+            each.user,
             message,
         )
 

@@ -78,4 +78,4 @@ def _note_limits(out: Printer, found: Delivery, *, has_received: bool) -> None:
 
 def _row(each: ListeningClient | OtherRejection, suffix: str, state: str) -> tuple[str, ...]:
     version = (each.md5[:_MD5_CHARACTERS] or "none") + (f" (gray release {each.gray_name})" if each.gray_name else "")
-    return each.client_ip + suffix, each.app_name or "", version, state, each.reason
+    return each.client_ip + suffix, each.application or "", version, state, each.reason

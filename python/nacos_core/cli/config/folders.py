@@ -127,10 +127,10 @@ def _print_plan(out: Printer, found: Plan, *, has_objections: bool = True) -> No
 def _print_differences(out: Printer, found: Plan) -> None:
     out.text(*(f"+ create namespace {each}" for each in found.new_namespaces))
     for value in found.values:
-        out.text(f"{_SIGNS[value.action]} {value.action} value {value.namespace_id}/{value.name}")
+        out.text(f"{_SIGNS[value.action]} {value.action} value {value.namespace}/{value.name}")
         out.verbatim(*_describe_fields(value.attributes), *(f"  fills in {user.name}" for user in value.users), "")
     for step in found.changes:
-        out.text(f"{_SIGNS[step.action]} {step.action} {step.namespace_id}/{step.group_name}/{step.data_id}")
+        out.text(f"{_SIGNS[step.action]} {step.action} {step.namespace}/{step.group}/{step.data_id}")
         out.verbatim(*_describe_fields(step.attributes))
         out.patch([*step.diff.split("\n")[2:-1], ""])
     counts = _count_actions(each.action for each in found.changes) if found.has_changes else "No differences"

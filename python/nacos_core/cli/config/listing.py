@@ -78,5 +78,5 @@ def _point_elsewhere(out: Printer, client: BlockingClient, data_id: str, group: 
         out.hint(f"Other namespaces have this text too: {', '.join(others)}. -n searches one of them.")
     with suppress(nacos_core.NacosCoreError):  # Nacos has no values
         parts = pattern.split("*")
-        if names := [it.name for it in client.values.list() if it.value and all(part in it.value for part in parts)]:
+        if names := [it.name for it in client.values.list() if it.text and all(part in it.text for part in parts)]:
             out.hint(f"Values have this text too: {', '.join(names)}. `nacos-core value show NAME` lists their users.")

@@ -77,7 +77,7 @@ def compare(
         found = [each for each in found if each.keys or each.obstacle or each.state == "missing"]
     out.result(found)
     for each in found:
-        name = each.data_id if each.group_name == DEFAULT_GROUP else f"{each.group_name}/{each.data_id}"
+        name = each.data_id if each.group == DEFAULT_GROUP else f"{each.group}/{each.data_id}"
         out.heading(name if each.keys else f"{name}: {_STATES[each.state]}")
         if each.obstacle:
             out.text(f"not compared by key: {each.obstacle}")

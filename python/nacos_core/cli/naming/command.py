@@ -197,7 +197,7 @@ def nearest(
         client.naming.set_nearest(service, group=group, minimum=0 if off else min)
     found = client.naming.nearest(service, group=group)
     out.result(found)
-    if rows := [(each.service_name or "*", each.group_name or "*", each.minimum or "off") for each in found.rules]:
+    if rows := [(each.service or "*", each.group or "*", each.minimum or "off") for each in found.rules]:
         out.table(("SERVICE", "GROUP", "MINIMUM"), rows)
     else:
         out.text("no minimum is set, so clients get the instances of all sites")

@@ -100,4 +100,6 @@ def _locate(subscriber: WaitingSubscriber) -> str:
 
 
 def _name(subscriber: WaitingSubscriber) -> str:
-    return subscriber.service[2] if subscriber.service and subscriber.app_name == "unknown" else subscriber.app_name
+    return (
+        subscriber.service[2] if subscriber.service and subscriber.application == "unknown" else subscriber.application
+    )

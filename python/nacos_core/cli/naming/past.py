@@ -67,10 +67,10 @@ def callers(out: Printer, client: BlockingClient, service: str, group: str) -> i
 
     def row(each: Neighbour) -> tuple[object, ...]:
         name, count = each.name, each.subscribers_count
-        if each.kind == "service" and each.namespace_id != client.namespace:
-            name = f"{each.namespace_id}/{each.group_name}/{name}"
-        elif each.kind == "service" and each.group_name != group:
-            name = f"{each.group_name}/{name}"
+        if each.kind == "service" and each.namespace != client.namespace:
+            name = f"{each.namespace}/{each.group}/{name}"
+        elif each.kind == "service" and each.group != group:
+            name = f"{each.group}/{name}"
         return name, each.kind, count, "now" if count else format_time(each.last_seen_time)
 
     found = client.naming.callers(service, group=group)

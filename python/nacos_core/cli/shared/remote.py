@@ -339,7 +339,7 @@ def live_names(
     return complete
 
 
-NAMESPACES: Final = live_names(lambda client, _: (each.namespace for each in client.namespaces.list()))
+NAMESPACES: Final = live_names(lambda client, _: (each.id for each in client.namespaces.list()))
 namespace_option: Final = partial(
     option, "--namespace", metavar="ID", shell_complete=NAMESPACES, help="namespace id (public)"
 )

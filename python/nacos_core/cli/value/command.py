@@ -72,7 +72,7 @@ def set_value(
 @_in_namespace
 def get(out: Printer, client: BlockingClient, name: str, reveal: bool) -> None:
     """Print the text of a value."""
-    if (text := client.values.get(name).value.value) is None:
+    if (text := client.values.get(name).value.text) is None:
         if not reveal:
             raise nacos_core.ServerRefused(f"{name} is a secret: --reveal prints it, and the audit log records that")
         text = client.values.reveal(name)
@@ -85,8 +85,8 @@ def list_values(out: Printer, client: BlockingClient) -> None:
     """List the values of a namespace, and those that are shared with it."""
 
     def row(it: NamedValue) -> tuple[object, ...]:
-        name = it.name if it.namespace_id == client.namespace else f"{it.namespace_id}/{it.name}"
-        return name, _shorten(it.value), it.users_count, ",".join(it.shared_with), format_time(it.time), it.user
+        name = it.name if it.namespace == client.namespace else f"{it.namespace}/{it.name}"
+        return name, _shorten(it.text), it.users_count, ",".join(it.shared_with), format_time(it.time), it.user
 
     if not out.items(client.values.list(), ("NAME", "VALUE", "USERS", "SHARED WITH", "WHEN", "WHO"), row):
         require_namespace(client)
@@ -99,8 +99,8 @@ def show(out: Printer, client: BlockingClient, name: str) -> None:
     """Show a value with the configurations that use it."""
     found = client.values.get(name)
     value = found.value
-    out.result(found, f"{value.namespace_id}/{value.name}, revision {value.revision}")
-    out.verbatim(f"value:   {_SECRET if value.value is None else value.value}")
+    out.result(found, f"{value.namespace}/{value.name}, revision {value.revision}")
+    out.verbatim(f"value:   {_SECRET if value.text is None else value.text}")
     out.text(f"changed: {format_time(value.time)}{f' by {value.user}' if value.user else ''}")
     for label, text in (("message:", value.message), ("shared: ", ", ".join(value.shared_with))):
         if text:
@@ -115,7 +115,7 @@ def history(out: Printer, client: BlockingClient, name: str) -> None:
     """List the versions of a value, newest first."""
 
     def row(each: ValueVersion) -> tuple[object, ...]:
-        text = "(removed)" if each.is_removal else _shorten(each.value)
+        text = "(removed)" if each.is_removal else _shorten(each.text)
         return each.revision, text, format_time(each.time), each.user, each.message
 
     out.items(client.values.get(name).versions, ("REVISION", "VALUE", "WHEN", "WHO", "WHY"), row)
@@ -161,8 +161,8 @@ def _confirm_rollback(
     with beside_question(out) as screen:
         with suppress(nacos_core.NotFound):  # a removed value has no present text
             found = client.values.get(name)
-            restored = [f"+{_shorten(each.value)}" for each in found.versions if each.revision == restore]
-            screen.patch([f"-{_shorten(found.value.value)}", *restored])
+            restored = [f"+{_shorten(each.text)}" for each in found.versions if each.revision == restore]
+            screen.patch([f"-{_shorten(found.value.text)}", *restored])
         _print_users(screen, f"{client.namespace}/{name} would fill in", effect.users, effect.users_count)
     require_consent(out, f"Give {name} the text of revision {restore}?")
 

@@ -88,11 +88,11 @@ def _describe(plan: Extraction) -> Iterator[str]:
     for reason in dict.fromkeys(each.reason for each in plan.left):
         yield f"! {reason}"
         yield from (_describe_place(each) for each in plan.left if each.reason == reason)
-    keys = [(each.group_name, each.data_id) for secret in plan.values for each in secret.places]
+    keys = [(each.group, each.data_id) for secret in plan.values for each in secret.places]
     into = f" from {count_of(len(set(keys)), 'configuration')} into {count_of(len(plan.values), 'value')}"
     moved = f"{count_of(len(keys), 'secret')} to move{into if keys else ''}"
     yield f"{moved}, {len(plan.left)} left, {plan.skipped_count} skipped."
 
 
 def _describe_place(it: SecretPlace) -> str:
-    return f"  {it.group_name}/{it.data_id}:{it.line}  {it.setting}".rstrip() + (f" ({it.note})" if it.note else "")
+    return f"  {it.group}/{it.data_id}:{it.line}  {it.setting}".rstrip() + (f" ({it.note})" if it.note else "")

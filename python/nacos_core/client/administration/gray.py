@@ -124,7 +124,7 @@ class GrayReleases:
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
         await _write(remote, "POST", "", key, **form)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
-        is_new = all(each.release.gray_name != rule.name for each in releases)
+        is_new = all(each.release.name != rule.name for each in releases)
         return remote.conclude(ChangedRelease(rule.name, md5, is_new))
 
     @submittable
@@ -139,7 +139,7 @@ class GrayReleases:
         """Make the content of a release the formal version for all clients. None is the only release."""
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = await _find_running(remote, key, name)
-        name, md5 = found.release.gray_name, found.version.md5
+        name, md5 = found.release.name, found.version.md5
         await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5)
         return remote.conclude(ChangedRelease(name, md5))
 
@@ -150,8 +150,8 @@ class GrayReleases:
         """End a release, by default the only one. Its clients return to the formal version."""
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = await _find_running(remote, key, name)
-        await _write(remote, "DELETE", "/gray", key, grayName=found.release.gray_name)
-        return remote.conclude(ChangedRelease(found.release.gray_name, found.version.md5))
+        await _write(remote, "DELETE", "/gray", key, grayName=found.release.name)
+        return remote.conclude(ChangedRelease(found.release.name, found.version.md5))
 
 
 async def _load(remote: Remote, key: dict[str, str]) -> list[GrayVersion]:
@@ -173,11 +173,11 @@ async def _write(remote: Remote, method: str, path: str, key: dict[str, str], /,
 
 
 def _choose(releases: list[GrayVersion], key: dict[str, str], name: str | None) -> GrayVersion:
-    chosen = [each for each in releases if name in (None, each.release.gray_name)]
+    chosen = [each for each in releases if name in (None, each.release.name)]
     if len(chosen) == 1:
         return chosen[0]
     config = "{dataId} of group {groupName} in namespace {namespaceId}".format(**key)
-    names = ", ".join(each.release.gray_name for each in releases)
+    names = ", ".join(each.release.name for each in releases)
     if chosen:
         raise SettingsError(f"{config} has several gray releases; name one of {names}")
     raise NotFound(f"{config} has no gray release" + (f" {name}, but {names}" if releases else ""))

@@ -131,7 +131,7 @@ class LocalKeys:
         key, at = self._remote.name_config(self._data_id, self._group), terms.get("at")
         if request := terms.get("request"):
             own = (await self._remote.read_meant_change(request)).change
-            if any((it.namespace_id, it.group_name, it.name) == tuple(key.values()) for it in own.items):
+            if any((it.namespace, it.group, it.name) == tuple(key.values()) for it in own.items):
                 why = f"{own.change_id} changes {self._data_id} already, and this server would drop that edit"
                 raise ConfigRefused(f"{why}: withdraw it, and set all keys in one command")
             if at is None and own.due_time:

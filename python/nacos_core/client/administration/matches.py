@@ -48,7 +48,7 @@ class Matches:
         with suppress(NacosCoreError):
             fields = {"dataId": data_id, "groupName": group, "content": pattern, "pageSize": _NAMESPACES_PAGE_COUNT}
             page = await self._remote.post(SEARCH_PATH, FoundPage, namespaceId="*", **fields)
-            return sorted({each.namespace_id for each in page.page_items} - {self._remote.namespace})
+            return sorted({each.namespace for each in page.page_items} - {self._remote.namespace})
         return []
 
 

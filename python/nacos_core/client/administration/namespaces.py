@@ -80,7 +80,7 @@ class Namespaces:
         """
         exempt = {"exemptRoles": exempt_roles, "exemptGroups": exempt_groups}
         await self._remote.send("PUT", PROTECTIONS_PATH, namespaceId=id, aiRegistry=ai, **exempt)
-        found = [each async for each in self.protections() if each.namespace_id == namespace_of(id)]
+        found = [each async for each in self.protections() if each.namespace == namespace_of(id)]
         if not found:
             raise ServerRefused(f"the protection of {id} was accepted, but the server does not list it")
         return found[0]
@@ -98,9 +98,9 @@ async def _load(remote: Remote) -> list[NamespaceDetail]:
 
 def _choose(known: list[NamespaceDetail], id: str) -> NamespaceDetail:
     for each in known:
-        if each.namespace == id:
+        if each.id == id:
             return each
-    raise NotFound(explain_unknown_namespace(id, {namespace_of(it.namespace): it.namespace_show_name for it in known}))
+    raise NotFound(explain_unknown_namespace(id, {namespace_of(it.id): it.name for it in known}))
 
 
 async def explain_missing(remote: Remote, namespace: str) -> str:

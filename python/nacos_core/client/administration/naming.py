@@ -92,7 +92,7 @@ class Services(NamingClient):
         if await remote.admin.identify() != "nacos-core":
             return UncheckedInstances([], is_complete=True)
         found = await remote.get(f"{_PATH}/unchecked", UncheckedInstances, namespaceId=self._namespace, name=service)
-        found.instances = [each for each in found.instances if each.group_name == group]
+        found.instances = [each for each in found.instances if each.group == group]
         return found
 
     @submittable

@@ -117,7 +117,7 @@ def describe_state(change: ChangeRow) -> str:
 
 def describe_formal_change(gray: GrayVersion) -> str:
     """Return how the formal version has changed during a gray release; an empty text if it has not."""
-    change, start = gray.formal_change, f"after the gray release {gray.release.gray_name} began"
+    change, start = gray.formal_change, f"after the gray release {gray.release.name} began"
     if change is None:
         return ""
     user = f" by {change.user}" if change.user else ""

@@ -69,7 +69,7 @@ class OneConfig:
             (self._remote.namespace, self._group, self._data_id),
         )
         for each in change.items:
-            if (each.namespace_id, each.group_name, each.name) == key and each.type == "config" and each.event_id:
+            if (each.namespace, each.group, each.name) == key and each.type == "config" and each.event_id:
                 return str(each.event_id)
         raise NotFound(f"{id} has made no version of {'/'.join(key)}: `nacos-core changes show {id}` shows it")
 

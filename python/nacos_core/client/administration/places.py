@@ -102,10 +102,10 @@ class Places:
             for number in range(1, _PAGES_COUNT_MAX + 1):
                 fields = {"namespaceId": "*", "dataId": f"{data_id}*", "pageNo": number, "pageSize": _PAGE_COUNT}
                 page = await self._remote.get(SEARCH_PATH, FoundPage, **fields)
-                places += [Place(it.namespace_id, it.group_name) for it in page.page_items if it.data_id == data_id]
+                places += [Place(it.namespace, it.group) for it in page.page_items if it.data_id == data_id]
                 if number * _PAGE_COUNT >= page.total_count:
                     break
-        return sorted(places, key=lambda it: (it.namespace_id != self._remote.namespace, it.group_name != group))
+        return sorted(places, key=lambda it: (it.namespace != self._remote.namespace, it.group != group))
 
     async def explain_miss(self, data_id: str, group: str) -> str:
         """Say where a missing configuration exists; an empty text if it exists here, or nowhere."""
@@ -116,12 +116,12 @@ class Places:
         """Return the listeners of this data id at other places that lack it."""
         asked, waiting = Place(self._remote.namespace, group), []
         for each in (await self._list_deliveries("*", data_id)).items:
-            place = Place(each.namespace_id, each.group_name)
+            place = Place(each.namespace, each.group)
             if each.data_id == data_id and not (each.exists or each.gray_count) and place != asked:
-                key = {"namespaceId": each.namespace_id, "groupName": each.group_name, "dataId": data_id}
+                key = {"namespaceId": each.namespace, "groupName": each.group, "dataId": data_id}
                 clients = (await self._remote.get(_DELIVERY_PATH, Delivery, **key)).clients
-                names = {it.client_ip + (f" ({it.app_name})" if it.app_name else "") for it in clients}
-                waiting += [Waiting(each.namespace_id, each.group_name, sorted(names))] if names else []
+                names = {it.client_ip + (f" ({it.application})" if it.application else "") for it in clients}
+                waiting += [Waiting(each.namespace, each.group, sorted(names))] if names else []
         return waiting
 
     async def explain_listeners(self) -> list[str]:
@@ -136,9 +136,9 @@ class Places:
         except AccessDenied, NotSupported:
             return []
         missing = [each for each in found.items if not (each.exists or each.gray_count)]
-        missing.sort(key=lambda each: each.namespace_id != self._remote.namespace)
-        served = {each.namespace_id for each in found.items if each.exists}
-        missing.sort(key=lambda each: each.namespace_id in served)  # those that get nothing are the likely mistakes
+        missing.sort(key=lambda each: each.namespace != self._remote.namespace)
+        served = {each.namespace for each in found.items if each.exists}
+        missing.sort(key=lambda each: each.namespace in served)  # those that get nothing are the likely mistakes
         texts, searched = list[str](), 0
         while searched < min(len(missing), _SEARCHES_COUNT_MAX) and len(texts) < _NAMED_COUNT:
             texts += await self._explain_listener(missing[searched])
@@ -148,12 +148,12 @@ class Places:
         return texts
 
     async def _explain_listener(self, listened: DeliverySummary) -> list[str]:
-        asked = Place(listened.namespace_id, listened.group_name)
-        places = await self.find(listened.data_id, listened.group_name)
+        asked = Place(listened.namespace, listened.group)
+        places = await self.find(listened.data_id, listened.group)
         if not places or asked in places:
             return []
         who = "1 client listens" if listened.client_count == 1 else f"{listened.client_count} clients listen"
-        name = f"{listened.data_id} of group {asked.group_name} in namespace {asked.namespace_id}"
+        name = f"{listened.data_id} of group {asked.group} in namespace {asked.namespace}"
         return [f"{who} to {name}, which lacks it; it exists in {describe_places(places, asked)}"]
 
     async def _list_deliveries(self, namespace: str, data_id: str) -> FoundDeliveries:

@@ -72,7 +72,7 @@ async def _find(remote: Remote, number: int, key: dict[str, str] | None = None) 
 
 
 def _key_of(rollout: RolloutStatus) -> dict[str, str]:
-    return {"namespaceId": rollout.namespace_id, "groupName": rollout.group_name, "dataId": rollout.data_id}
+    return {"namespaceId": rollout.namespace, "groupName": rollout.group, "dataId": rollout.data_id}
 
 
 async def refresh[Answer](read: Callable[[], Awaitable[Answer]]) -> Answer:

@@ -113,7 +113,7 @@ class Values:
 
     async def _check_plain(self, name: str) -> None:
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write
-            if (await values.read_value(self._remote.admin, self._namespace, name)).value.is_secret:
+            if (await values.read_value(self._remote.admin, self._namespace, name)).value.secret:
                 remedy = option(f"`{describe_setting(self._namespace, name)}`", "secret=True")
                 raise SettingsError(f"{name} is a secret: use {remedy}")
 

@@ -283,7 +283,7 @@ def _parse_event(item: Mapping[str, Any]) -> HistoryEvent:
         operation=str(item.get("opType") or "").strip(),
         time=item.get("modifyTime") or item.get("lastModifiedTime") or "",
         source_ip=str(item.get("srcIp") or ""),
-        source_user=str(item.get("srcUser") or ""),
+        user=str(item.get("srcUser") or ""),
         content=None if content is None else str(content),
         message=str(item.get("changeMessage") or ""),
     )

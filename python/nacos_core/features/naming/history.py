@@ -68,7 +68,7 @@ def merge(parts: Mapping[str, Part]) -> list[Recorded]:
     newer: dict[tuple[object, ...], Recorded] = {}
     merged = []
     for event in events:
-        name = event.service, event.ip, event.port, event.cluster_name, event.kind, event.reason, event.detail
+        name = event.service, event.ip, event.port, event.cluster, event.kind, event.reason, event.detail
         if (twin := newer.get(name)) is not None and _is_same(twin, event):
             twin.member = ""
         else:
@@ -93,7 +93,7 @@ def group_by_service(events: Iterable[Recorded]) -> dict[Key, list[Recorded]]:
 
 def summarize(departures: list[Recorded], missing_members: list[str], *, is_cut: bool) -> str:
     """Count the instances by the reason of their last departure. ``departures`` begins with the newest."""
-    last = {(event.address, event.cluster_name): event for event in reversed(departures)}
+    last = {(event.address, event.cluster): event for event in reversed(departures)}
     counts = Counter(event.explain() for event in last.values())
     words = ", ".join(f"{reason} ({count}{'+' * is_cut})" for reason, count in counts.most_common(5)) or "unknown"
     return f"{words}; no answer from {', '.join(missing_members)}" if missing_members else words

@@ -39,7 +39,7 @@ class Losses:
     def add(self, events: Iterable[Event]) -> None:
         """Take further events."""
         for event in events:
-            place = event.ip, event.port, event.cluster_name
+            place = event.ip, event.port, event.cluster
             mended = {"arrived": "left", "healthy": "unhealthy", "enabled": "disabled"}.get(event.kind)
             before = self._faults.get(place, {mended} if mended else set())
             after = set() if event.kind == "arrived" else before - {mended} if mended else before | {event.kind}
@@ -54,7 +54,7 @@ class Losses:
         times = defaultdict[tuple[str, str], deque[int]](lambda: deque(maxlen=FLAPPING_COUNT))
         for each in self.failures:
             if each.time > after_ms:
-                times[each.address, each.cluster_name].append(each.time)
+                times[each.address, each.cluster].append(each.time)
         return max((each[0] + FLAPPING_MS for each in times.values() if len(each) == FLAPPING_COUNT), default=0)
 
     def _note_start(self, place: _Place, now_ms: int) -> None:

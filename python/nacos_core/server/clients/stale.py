@@ -77,7 +77,7 @@ def find_stale(hub: Hub, pushes: Pushes, namespace: str) -> StaleClients:
     for each in unwoken[:STALE_COUNT_MAX]:
         if summary := _summarize(hub, each.client_id):
             clients.append(StaleClient(*_identify(summary), each.namespace, each.habit.module, [], *_explain(each)))
-    clients += (each for each in _find_stuck_polls(hub, pushes, now) if namespace in ("", each.namespace_id))
+    clients += (each for each in _find_stuck_polls(hub, pushes, now) if namespace in ("", each.namespace))
     return StaleClients(clients, is_complete=max(len(stragglers), len(unwoken)) < STALE_COUNT_MAX)
 
 

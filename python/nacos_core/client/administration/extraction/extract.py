@@ -94,7 +94,7 @@ async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
     existing = {
         text: Reference("" if it.namespace == namespace else it.namespace, it.name) for it, text in secrets.items()
     }
-    taken = {each.name for each in listed if each.namespace_id == namespace}
+    taken = {each.name for each in listed if each.namespace == namespace}
     selection = select(places, choice, existing, taken)
     plan = _Plan(listed, current, selection.proposals, left=selection.left, skipped_count=selection.skipped_count)
     _build_templates(plan, sources)
@@ -106,7 +106,7 @@ async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
 
 def _collect_texts(namespace: str, listed: list[NamedValue], secrets: dict[Reference, str]) -> Texts:
     """Return the known texts of the values, under each name by which a template can refer to them."""
-    texts = {(it.namespace_id, it.name): (it.value, False) for it in listed if it.value is not None}
+    texts = {(it.namespace, it.name): (it.text, False) for it in listed if it.text is not None}
     texts |= {reference: (text, True) for reference, text in secrets.items()}
     return texts | {("", name): each for (owner, name), each in texts.items() if owner == namespace}
 
@@ -146,20 +146,20 @@ def _list_secrets_of_releases(released: dict[Key, bool], places: list[Place]) ->
 
 async def _reveal_secrets(admin: AdminApi, namespace: str, listed: list[NamedValue]) -> dict[Reference, str]:
     """Return the texts of the named secrets, own ones last. The audit log records this, so only if it can matter."""
-    secrets = sorted((it for it in listed if it.is_secret), key=lambda it: it.namespace_id == namespace)
+    secrets = sorted((it for it in listed if it.secret), key=lambda it: it.namespace == namespace)
     if not secrets or not await find_secret_texts(admin, namespace):
         return {}
 
     async def reveal(value: NamedValue) -> str | None:
         with suppress(AccessDenied):
-            return await values.reveal_value(admin, value.namespace_id, value.name) if value.may_use else None
+            return await values.reveal_value(admin, value.namespace, value.name) if value.may_use else None
         return None
 
     texts = await run_all(reveal, secrets)
     if count := texts.count(None):
         warn(f"{count_of(count, 'named secret')} cannot be reused without the rights 'r' and 'u'")
     revealed = zip(secrets, texts, strict=True)
-    return {Reference(it.namespace_id, it.name): text for it, text in revealed if text is not None}
+    return {Reference(it.namespace, it.name): text for it, text in revealed if text is not None}
 
 
 async def _find_releases(admin: AdminApi, namespace: str) -> dict[Key, bool]:
@@ -196,9 +196,9 @@ def _build_templates(plan: _Plan, sources: list[Source]) -> None:
 async def _apply(remote: Remote, plan: _Plan) -> ApplySummary:
     """Send one apply. The server refuses it if a configuration has changed since it was read."""
     admin, namespace = remote.admin, remote.namespace
-    revisions = {(it.namespace_id, it.name, it.revision) for it in await values.list_values(admin, namespace)}
+    revisions = {(it.namespace, it.name, it.revision) for it in await values.list_values(admin, namespace)}
     for each in plan.listed:
-        if (each.namespace_id, each.name, each.revision) not in revisions:
+        if (each.namespace, each.name, each.revision) not in revisions:
             raise ConfigRefused(f"nothing was applied, because the value {each.name} has changed since it was read")
     publish = [
         query_of(key) | {"revision": plan.current[key].revision, "content": content, "attributes": {"values": "true"}}

@@ -282,7 +282,7 @@ def _warn_of_server(server: AnyServer, found: Plan, outlook: Outlook, opened: li
 
 def _gives_new_content(found: Plan) -> bool:
     """Return whether a rollout has anything to release. ``users_count`` includes templates that the user cannot see."""
-    refills = (old.users_count and old.value != new.text for _, old, new in found.values.steps if old and new)
+    refills = (old.users_count and old.text != new.text for _, old, new in found.values.steps if old and new)
     return any(step.new for step in found.steps) or any(refills)
 
 

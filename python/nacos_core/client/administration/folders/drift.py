@@ -59,7 +59,7 @@ class Drift(NamedTuple):
     def describe(self) -> FoundDrift:
         """Return its part of a plan."""
         items = [
-            DriftedItem(*astuple(found), namespace_id=key[0], group_name=key[1], name=key[2], action=action)
+            DriftedItem(*astuple(found), namespace=key[0], group=key[1], name=key[2], action=action)
             for key, action, found in self.undone
         ]
         return FoundDrift(not self.obstacle, items, self.code if self.is_doubtful else None)

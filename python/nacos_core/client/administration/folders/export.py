@@ -136,8 +136,8 @@ async def _read_values(remote: Remote, read: _Read) -> None:
         except AccessDenied:
             warn(f"the values of {each} are not written: the user may not read them")
             continue
-        read.values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
-        if any(it.is_secret for it in listed):
+        read.values[each] = {it.name: to_seed(it) for it in listed if it.namespace == each}
+        if any(it.secret for it in listed):
             read.known |= await find_secret_texts(remote.admin, each)
 
 

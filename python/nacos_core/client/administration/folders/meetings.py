@@ -72,7 +72,7 @@ async def _foresee_kept(server: AnyServer, plan: Plan, opened: list[OpenChange])
     values = [
         {"namespaceId": namespace, "name": name, "revision": None}
         for namespace, name in plan.values.unchanged
-        if (namespace, "", name) in keys and not plan.values.current[namespace, name].is_secret  # it always differs
+        if (namespace, "", name) in keys and not plan.values.current[namespace, name].secret  # it always differs
     ]
     with suppress(ServerRefused):
         forecast = await forecasts.foresee(server.admin, {"publish": publish, "values": values}, None)

@@ -68,7 +68,7 @@ class OpenChange(PlannedChange):
     @property
     def versions(self) -> dict[Key, ItemVersion]:
         """The versions that it will leave. The key of a value has no group."""
-        return {(it.namespace_id, it.group_name, it.name): ItemVersion(it.md5, it.fields) for it in self.items}
+        return {(it.namespace, it.group, it.name): ItemVersion(it.md5, it.fields) for it in self.items}
 
     def resume(self) -> Change[Any]:
         """Return the result of the apply that has made this change."""

@@ -90,7 +90,7 @@ class ValuePlan:
 
 def to_seed(value: NamedValue) -> SeedValue:
     """Return a value of a server as a folder has it."""
-    return SeedValue(value.value, value.is_secret, tuple(sorted(value.shared_with)))
+    return SeedValue(value.text, value.secret, tuple(sorted(value.shared_with)))
 
 
 async def compare_values(
@@ -106,15 +106,15 @@ async def compare_values(
                 raise
             plan.with_secrets.add(namespace)
             continue
-        if any(each.is_secret for each in listed):
+        if any(each.secret for each in listed):
             plan.with_secrets.add(namespace)
-        current = {(namespace, each.name): each for each in listed if each.namespace_id == namespace}
+        current = {(namespace, each.name): each for each in listed if each.namespace == namespace}
         plan.current |= current
         for key, new in sorted(folder.seeds.values.items()):
             if key[0] == namespace:
                 _compare_value(plan, folder, ValueStep(key, current.get(key), new))
         if namespace in folder.value_paths:
-            others = [key for key in sorted(current.keys() - folder.seeds.values.keys()) if not current[key].is_secret]
+            others = [key for key in sorted(current.keys() - folder.seeds.values.keys()) if not current[key].secret]
             plan.steps += [ValueStep(key, current[key], None) for key in others if prunes]
             plan.unmanaged += [] if prunes else others
     return plan
@@ -125,7 +125,7 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
     assert new is not None, "the folder has it"
     if old is None and new.is_secret:
         plan.missing_secrets.append(key)
-    elif old is not None and old.is_secret and not new.is_secret:
+    elif old is not None and old.secret and not new.is_secret:
         remedy = "write {secret: true} instead. If that text is the secret, also change it with `value set`"
         plan.errors.append(f"{step.name} is a secret, but {folder.value_paths[key[0]]} gives it a text: {remedy}")
     elif old is None or to_seed(old) != new:
@@ -149,9 +149,9 @@ async def fill_in(
     for key, preview in zip(templates, previews, strict=True):
         for each in preview.references:
             if each.is_missing:
-                missing[each.namespace_id, each.name].append("/".join(key))
+                missing[each.namespace, each.name].append("/".join(key))
             elif key in changed:  # an unchanged template is among the present users
-                plan.users[each.namespace_id, each.name].append(ValueUser(*key, release="", hidden_by=[]))
+                plan.users[each.namespace, each.name].append(ValueUser(*key, release="", hidden_by=[]))
         if preview.content is not None:
             plan.finished[key] = preview.content
         elif not any(each.is_missing for each in preview.references):  # those get one error for each value, below
@@ -201,7 +201,7 @@ def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey
             remedy = f"{key[0]} must have it and share it, with sharedWith or `nacos-core value share`"
         yield f"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"
     for step in plan.steps:
-        if users := [each.name for each in plan.users[step.key] if not step.is_known_in(each.namespace_id)]:
+        if users := [each.name for each in plan.users[step.key] if not step.is_known_in(each.namespace)]:
             change = "removed" if step.new is None else "no longer shared with it"
             yield f"{name_some(users)} refers to the value {step.name}, which would be {change}"
 

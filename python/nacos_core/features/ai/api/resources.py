@@ -105,8 +105,8 @@ class OneResource(Parameters):
 
 def _summarize(target: Target, each: Resource) -> AiSummary:
     return AiSummary(
-        namespace_id=each.namespace,
-        resource_type=each.kind,
+        namespace=each.namespace,
+        kind=each.kind,
         name=each.name,
         description=lifecycle.description_of(each),
         tags=list(each.tags),
@@ -126,7 +126,7 @@ def _show_version(each: ResourceVersion) -> AiVersion:
     return AiVersion(
         version=each.name,
         status=each.status,
-        author=each.author,
+        user=each.author,
         message=each.message,
         create_time=each.created_ms,
         update_time=each.updated_ms,

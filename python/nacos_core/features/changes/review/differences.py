@@ -41,7 +41,7 @@ def show(edit: Edit, reveals: bool, known: Collection[str] = ()) -> ReviewedChan
         remains=edit.after is not None or edit.action == "value.fill",
         fields=_compare_fields(old, new, reveals) if edit.after or edit.resource_kind else [],
         difference=difference,
-        resource_type=edit.resource_kind,
+        kind=edit.resource_kind,
     )
 
 

@@ -116,8 +116,8 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     reason = _show_reason(call, rollout, rollout.explain_halt() if is_halted else rollout.reason)
     return RolloutStatus(
         id=rollout.id,
-        namespace_id=namespace,
-        group_name=group,
+        namespace=namespace,
+        group=group,
         data_id=data_id,
         state=rollout.phase,
         reason=str(reason),

@@ -53,7 +53,7 @@ def _describe(call: Call, key: Key, release: GrayView) -> GrayRelease:
     config = release.config
     return GrayRelease(
         *key,
-        gray_name=release.name,
+        name=release.name,
         kind=release.kind,
         rule=release.rule,
         priority=release.priority,

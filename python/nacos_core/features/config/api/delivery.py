@@ -85,7 +85,7 @@ class _StaleClients:
         context = call.context
 
         def add(client: StaleClient) -> None:
-            kind, place = client.kind, client.namespace_id
+            kind, place = client.kind, client.namespace
             readable = [each for each in client.names if may(context, call.request, "r", kind, (place, *each))]
             if readable or (not client.names and may_enter(context, call.request, place)):
                 client.names = readable
@@ -192,14 +192,14 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
         key=lambda each: (
             not each.rejected_count,
             not each.behind_count,
-            each.namespace_id,
-            each.group_name,
+            each.namespace,
+            each.group,
             each.data_id,
         )
     )
     shown = matches[:DELIVERY_SHOWN_COUNT]
     for each in shown:
-        key = each.namespace_id, each.group_name, each.data_id
+        key = each.namespace, each.group, each.data_id
         each.gray_count = len(call.context.hub.configs.grays(*key))
         config = call.context.hub.configs.get(*key)
         if config is not None:

@@ -230,9 +230,9 @@ async def _describe(call: Call, namespace: Namespace, *, has_values: bool = Fals
     readable = await find_readable_ids(call, own_id)
     count = usage if readable is None else len(readable)
     return NamespaceDetail(
-        namespace=id,
-        namespace_show_name=namespace.name,
-        namespace_desc=namespace.description,
+        id=id,
+        name=namespace.name,
+        description=namespace.description,
         quota=quota,
         config_count=count,
         type=_GLOBAL if is_default else _CUSTOM,

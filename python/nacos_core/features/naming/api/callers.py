@@ -21,7 +21,7 @@ def list_callers(call: Call, asked: OneService) -> Deferred:
     """Return the present and past subscribers of a service by name, and the services to which it subscribes."""
 
     def is_readable(each: Neighbour) -> bool:
-        return each.kind != "service" or may_read_services(call, each.namespace_id, each.group_name, each.name)
+        return each.kind != "service" or may_read_services(call, each.namespace, each.group, each.name)
 
     async def find() -> Callers:
         answers = await call.context.cluster_query.ask_all(NEIGHBOURS, asked.service)
@@ -32,7 +32,7 @@ def list_callers(call: Call, asked: OneService) -> Deferred:
         all_callers = _add_up([*by_udp, *(row for part in parts for row in part.callers)])
         callers = list(filter(is_readable, all_callers))
         callees = list(filter(is_readable, _add_up(row for part in parts for row in part.callees)))
-        services = [(each, (each.namespace_id, each.group_name, each.service_name)) for each in (*callers, *callees)]
+        services = [(each, (each.namespace, each.group, each.service)) for each in (*callers, *callees)]
         now = await assess_services(call.context, {asked.service, *(key for _, key in services)}.__contains__)
         for each, key in services:
             each.state = now.find_state(key)
@@ -59,4 +59,4 @@ def _add_up(rows: Iterable[NeighbourRow]) -> list[Neighbour]:
         each = found.setdefault(identity, Neighbour(name, kind, namespace, group, name if kind == "service" else ""))
         each.subscribers_count += subscribers_count
         each.last_seen_time = max(each.last_seen_time, last_seen_ms)
-    return sorted(found.values(), key=lambda each: (not each.subscribers_count, each.name, each.namespace_id))
+    return sorted(found.values(), key=lambda each: (not each.subscribers_count, each.name, each.namespace))

@@ -20,10 +20,7 @@ async def list_unchecked_instances(call: Call, params: FindUnchecked) -> Uncheck
     answers = await call.context.cluster_query.ask_all(UNCHECKED, (params.namespace, params.name))
     parts = answers.by_id.values()
     readable = (
-        each
-        for part in parts
-        for each in part
-        if may_read_services(call, each.namespace_id, each.group_name, each.service_name)
+        each for part in parts for each in part if may_read_services(call, each.namespace, each.group, each.service)
     )
     is_complete = not answers.silent and all(len(each) < UNCHECKED_COUNT_MAX for each in parts)
     return UncheckedInstances(sorted(set(readable)), is_complete)

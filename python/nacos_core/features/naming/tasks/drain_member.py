@@ -82,7 +82,7 @@ class _List(msgspec.Struct, rename="camel"):
 
 def identify(subscriber: WaitingSubscriber) -> tuple[str, str, str]:
     """Return the fields of a client that stay the same when it connects again."""
-    return subscriber.ip, subscriber.app_name, subscriber.agent
+    return subscriber.ip, subscriber.application, subscriber.agent
 
 
 class _Survey:

@@ -73,9 +73,7 @@ class Case:
 
     def read(self):
         """Return all that a write may change."""
-        releases = [
-            (each.release.gray_name, each.version.content) for each in self.client.gray.list(self.name, group=GROUP)
-        ]
+        releases = [(each.release.name, each.version.content) for each in self.client.gray.list(self.name, group=GROUP)]
         value = self.client.values.get(self.value).value
         return self.stored(), value.value, value.shared_with, releases
 

@@ -51,7 +51,7 @@ async def name_keys(call: Call, found: Sequence[tuple[ChangeRow, RowBuilder]]) -
     """Add the keys to the listed configurations that were changed, as far as their versions are kept."""
     namer = _Namer(call)
     for row, builder in found:
-        shown = {(it.namespace_id, it.group_name, it.name): it for it in row.items if _may_have_keys(it)}
+        shown = {(it.namespace, it.group, it.name): it for it in row.items if _may_have_keys(it)}
         items = [each for each in builder.items if each.type == "config" and each.key in shown]
         for item, edit in pair_edits(call.context.state, builder.change, items):
             if namer.left_bytes <= 0:

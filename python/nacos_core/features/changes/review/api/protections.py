@@ -33,7 +33,7 @@ def list_protections(call: Call) -> list[ProtectedNamespace]:
     """Return the protected namespaces in which the user has a permission."""
     reviews = call.context.state[Reviews]
     return [
-        ProtectedNamespace(name, each.roles, each.groups, ai_registry=name in reviews.protected_registries)
+        ProtectedNamespace(name, each.roles, each.groups, ai=name in reviews.protected_registries)
         for name, each in sorted(reviews.protections.items())
         if may_enter(call.context, call.request, name)
     ]

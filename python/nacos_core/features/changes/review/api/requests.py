@@ -360,7 +360,7 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
         request.revision,
         state=request.stage,
         is_stale=call.context.state[Reviews].is_stale(request),
-        author=request.author,
+        user=request.author,
         message=request.message,
         namespaces=request.namespaces,
         first_data_id=request.edits[0].key[2],

@@ -102,7 +102,7 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
         ValueVersion(
             each.revision,
             change_id=_find_change_id(call, each.revision),
-            value=await _show_text(call, value, each.text),
+            text=await _show_text(call, value, each.text),
             time=each.changed_ms,
             user=each.user,
             message=each.message,
@@ -245,7 +245,7 @@ async def preview_template(call: Call, asked: ShowPreview) -> Preview:
             check_limits(change := ValueChange(owner, name, text, is_secret, (namespace,), 0))
             shown.append(change.build_value(Values()))
         may_use = not is_secret or has_right(call, "u", owner, name)
-        preview.references.append(Reference(owner, name, is_secret=is_secret, is_missing=text is None, may_use=may_use))
+        preview.references.append(Reference(owner, name, secret=is_secret, is_missing=text is None, may_use=may_use))
 
     try:
         await context.background.for_each(parse(key, content, type).references, add)
@@ -299,8 +299,8 @@ async def _describe(call: Call, value: Value, users_count: int) -> NamedValue:
     return NamedValue(
         value.namespace,
         value.name,
-        is_secret=value.is_secret,
-        value=await _show_text(call, value, current.text),
+        secret=value.is_secret,
+        text=await _show_text(call, value, current.text),
         shared_with=list(current.shared_with),
         revision=current.revision,
         change_id=_find_change_id(call, current.revision),
@@ -319,7 +319,7 @@ def _find_change_id(call: Call, revision: int) -> str:
 
 def _count_configs(call: Call, value: NamedValue) -> None:
     """Correct ``configs_count`` for gray releases. This scans all configurations."""
-    users = call.context.hub.configs.find_users({reference_of(value.namespace_id, value.name)})
+    users = call.context.hub.configs.find_users({reference_of(value.namespace, value.name)})
     value.configs_count = len({each[:3] for each in users})
 
 
