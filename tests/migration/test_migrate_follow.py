@@ -1,7 +1,7 @@
 """``nacos-core migrate --follow`` between two nodes. The old one is limited to the routes of Nacos."""
 
 import threading
-from collections.abc import AsyncIterator, Callable
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -140,13 +140,12 @@ def test_configurations_follow_in_both_directions(pair: Pair, monkeypatch: pytes
 
         pair.old.publish("c")
         bridge.sync()
-        pages = AnyServer.pages
+        read_list = AnyServer.read_list
 
-        async def lose_pages(server: AnyServer, *arguments: Any) -> AsyncIterator[Any]:
-            async for each in pages(server, *arguments):
-                yield each if server.is_own else []
+        async def lose_rows(server: AnyServer, *arguments: Any) -> list[Any]:
+            return await read_list(server, *arguments) if server.is_own else []
 
-        monkeypatch.setattr(AnyServer, "pages", lose_pages)
+        monkeypatch.setattr(AnyServer, "read_list", lose_rows)
         bridge.sync()
         assert pair.text("c") == ("1", "1"), "the list was incomplete"
 

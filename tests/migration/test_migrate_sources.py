@@ -210,6 +210,21 @@ def test_placeholders_of_ldap_users_are_not_copied(node: Node, tmp_path: Path) -
     assert "remove it there" in refused(node.migrate(path, "--no-ldap", code=1), "users")["LDAP_bob"]
 
 
+def test_access_of_nacos_to_ai_resources_is_noted_and_not_copied(node: Node, tmp_path: Path) -> None:
+    text = f"""{ONE}INSERT INTO users (username, password) VALUES ('eva', '{HASH}'), ('__nacos_anonymous__', '{HASH}');
+        INSERT INTO roles (username, role) VALUES ('eva', '__nacos_vis__.u.{"0f" * 16}'), ('eva', 'reads'),
+            ('__nacos_anonymous__', '__nacos_anonymous_role__');
+        INSERT INTO permissions (role, resource, action) VALUES ('reads', 'dev:*:*', 'r'),
+            ('__nacos_vis__.u.{"0f" * 16}', '@@visibility/public/skill/pdf', 'rw'),
+            ('__nacos_anonymous_role__', 'public:*:ai/*', 'r');"""
+    report = node.migrate(save(tmp_path, text))
+    assert [counts(report)[kind] for kind in ("users", "roles", "permissions")] == [(1, 0, 0, 0)] * 3
+    assert [each for each in report["notes"] if "rw of public/skill/pdf to eva" in each and "ai grant" in each]
+    assert [each for each in report["notes"] if "__nacos_anonymous__" in each]
+    assert "__nacos_anonymous__" not in listed_users(node)
+    node.migrate(save(tmp_path, text))
+
+
 def test_accounts_without_effect_do_not_fail_the_run(node: Node, tmp_path: Path) -> None:
     text = f"""{ONE}INSERT INTO users (username, password) VALUES ('nacos', '{HASH}');
         INSERT INTO roles (username, role) VALUES ('nacos', 'ROLE_ADMIN'), ('gone', 'reads');

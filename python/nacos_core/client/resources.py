@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core.client.paging import read_pages
+from nacos_core.client.paging import RESOURCES, PagedList
 
 if TYPE_CHECKING:
     from nacos_core.client.http.api import AdminApi
@@ -17,8 +17,9 @@ PAGE_COUNT: Final = 500
 async def list_resources(admin: AdminApi, namespace: str, kind: str = "", part: str = "") -> list[Any]:
     """Return the resources that the user sees, without their versions. Raise ``NotFound`` if there is no registry."""
     query = {"namespaceId": namespace, "resourceType": kind, "name": part}
-    pages = read_pages(lambda page: admin.request("GET", f"{PATH}/list", query | page), PAGE_COUNT)
-    return [each async for items, _ in pages for each in items]
+    return await PagedList(
+        lambda page: admin.request("GET", f"{PATH}/list", query | page), RESOURCES, PAGE_COUNT
+    ).read()
 
 
 class RemoteResource:

@@ -18,6 +18,11 @@ from nacos_core.migration.state import Base
 
 _LDAP_PREFIX: Final = "LDAP_"
 """Nacos stores a placeholder with this prefix for each user of a directory. Its password is ``nacos``."""
+_GRANT_ROLE_PREFIX: Final = "__nacos_vis__."
+"""Nacos 3.3 stores the grants of a user for AI resources as the permissions of such a role."""
+_GRANT_PREFIX: Final = "@@visibility/"
+_ANONYMOUS_USER: Final = "__nacos_anonymous__"
+_ANONYMOUS_ROLE: Final = "__nacos_anonymous_role__"
 _SHOWN_COUNT: Final = 20
 _NEW_PASSWORD: Final = "its password was changed on the source since the last run (--overwrite replaces the user)"
 
@@ -62,9 +67,33 @@ class AccountCopier:
                 self._report.add("users", "refused", "all users", f"the target does not list its own: {error}")
             return
         self.is_compared = True
+        found = self._leave_out_internal(found)
         await self._copy_users(found, present)
         await self._copy_bindings(found, present)
         await self._copy_permissions(found, present)
+
+    def _leave_out_internal(self, found: Accounts) -> Accounts:
+        """Return the accounts without those in which Nacos stores the access to AI resources, and name that access."""
+        if not self._is_from_nacos:
+            return found
+        for role, resource, action in found.permissions:
+            if _is_grant(role, resource):
+                users = _join([user for each, user in found.bindings if each == role]) or "nobody"
+                self._report.note(
+                    f"the grant {action} of {resource.removeprefix(_GRANT_PREFIX)} to {users} is not copied: "
+                    "give it with `nacos-core ai grant`"
+                )
+        if _ANONYMOUS_USER in found.users:
+            self._report.note(
+                f"{_ANONYMOUS_USER} stands for reading AI resources without a login, and is not copied: "
+                "give their readers a user or a token"
+            )
+        return Accounts(
+            {user: each for user, each in found.users.items() if user != _ANONYMOUS_USER},
+            [(role, user) for role, user in found.bindings if user != _ANONYMOUS_USER and not _is_internal(role)],
+            [each for each in found.permissions if not (_is_internal(each[0]) or _is_grant(*each[:2]))],
+            found.has_all_users or bool(found.users),
+        )
 
     def _is_placeholder(self, user: str) -> bool:
         return self._is_from_nacos and user.startswith(_LDAP_PREFIX)
@@ -161,6 +190,14 @@ class AccountCopier:
                 self._report.add("permissions", "refused", item.name, reason)
             else:
                 self._report.note(f"the permission {item.name} is not copied, because nobody has this role")
+
+
+def _is_internal(role: str) -> bool:
+    return role == _ANONYMOUS_ROLE or role.startswith(_GRANT_ROLE_PREFIX)
+
+
+def _is_grant(role: str, resource: str) -> bool:
+    return role.startswith(_GRANT_ROLE_PREFIX) or resource.startswith(_GRANT_PREFIX)
 
 
 def _join(names: list[str]) -> str:

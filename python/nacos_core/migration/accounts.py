@@ -1,9 +1,10 @@
 """Users, roles and permissions of a running server."""
 
-from typing import Final
+from typing import Any, Final
 
 from nacos_core.client.any_server.model import Accounts
 from nacos_core.client.any_server.server import AnyServer
+from nacos_core.client.paging import ACCOUNTS
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 
 _AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
@@ -23,18 +24,20 @@ def normalize_resource(resource: str) -> str:
 
 async def load_accounts(server: AnyServer) -> Accounts:
     """Return users, roles and permissions. Nacos lists password hashes to its administrator; nacos-core does not."""
-    accounts = Accounts({}, [], [], has_all_users=True)
-    end = "/list" if server.version == 3 else ""
-    query = {"search": "accurate"}
-    async for items in server.pages(f"{_path(server, 'user')}{end}", query, _PAGE_COUNT):
-        accounts.users |= {str(each["username"]): _read_hash(each) for each in items}
-    async for items in server.pages(f"{_path(server, 'role')}{end}", query, _PAGE_COUNT):
-        accounts.bindings += [(str(each["role"]), str(each["username"])) for each in items]
-    async for items in server.pages(f"{_path(server, 'permission')}{end}", query, _PAGE_COUNT):
-        accounts.permissions += [
-            (str(each["role"]), normalize_resource(str(each["resource"])), str(each["action"])) for each in items
-        ]
-    return accounts
+
+    async def load(kind: str) -> list[Any]:
+        path = _path(server, kind) + ("/list" if server.version == 3 else "")
+        return await server.read_list(ACCOUNTS._replace(title=f"{kind}s"), path, {"search": "accurate"}, _PAGE_COUNT)
+
+    return Accounts(
+        {str(each["username"]): _read_hash(each) for each in await load("user")},
+        [(str(each["role"]), str(each["username"])) for each in await load("role")],
+        [
+            (str(each["role"]), normalize_resource(str(each["resource"])), str(each["action"]))
+            for each in await load("permission")
+        ],
+        has_all_users=True,
+    )
 
 
 def _read_hash(user: dict[str, object]) -> str:

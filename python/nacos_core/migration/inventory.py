@@ -54,7 +54,7 @@ async def _list_configs(source: Source, namespace: str, among: Keys | None) -> l
     if among is None:
         return listed
     wanted = {(key[0], key[1]) for key in among}
-    # A list that changes while its pages are read can lack an existing configuration.
+    # A removal follows, so the list is not the only witness.
     others = sorted(wanted.difference(listed))
     answers = await run_all(partial(source.has_config, namespace), others)
     return sorted(wanted - {key for key, exists in zip(others, answers, strict=True) if not exists})

@@ -11,6 +11,7 @@ import msgspec
 from nacos_core.client.any_server.model import Config, Key, Remark
 from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.paging import Listing
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai import rules
@@ -215,9 +216,9 @@ class _Nacos:
     async def _get(self, path: str, **query: str) -> Any:
         return await self._server.admin.request("GET", f"{_AI}/{path}", {"namespaceId": self._namespace, **query})
 
-    async def _list(self, path: str, **query: str) -> list[Any]:
-        pages = self._server.pages(f"{_AI}/{path}", {"namespaceId": self._namespace, **query}, 100)
-        return [each async for page in pages for each in page]
+    async def _list(self, path: str, *, key: str = "version", **query: str) -> list[Any]:
+        listing = Listing("AI resources", (key, "id"))
+        return await self._server.read_list(listing, f"{_AI}/{path}", {"namespaceId": self._namespace, **query}, 100)
 
     async def _add(self, kind: str, path: str, field: str, read: Callable[[Any], Awaitable[Resource | None]]) -> None:
         async def load(item: Any) -> Resource | Remark | None:
@@ -230,7 +231,9 @@ class _Nacos:
 
         try:
             with suppress(NotFound):  # this release does not have the kind
-                self._found += filter(None, await run_all(load, await self._list(f"{path}/list", search="blur")))
+                self._found += filter(
+                    None, await run_all(load, await self._list(f"{path}/list", key=field, search="blur"))
+                )
         except ServerRefused as error:
             self._found.append(refuse(self._namespace, kind, "*", error, resource_keys.list_kind_keys(kind)))
 

@@ -15,6 +15,7 @@ from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.paging import ACCOUNTS
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, one_page
 from nacos_core.domain.accounts import OVERLAP_SECONDS
@@ -38,7 +39,7 @@ class _Named(msgspec.Struct):
 
 def _iterate[Item](remote: Remote, kind: str, type: type[Item], **filters: str | None) -> Items[Item]:
     path, size = f"{_PATH}/{kind}/list", limits.ACCOUNTS_PAGE_SIZE_MAX
-    return remote.pages(path, partial(decode, type=type), size, search="accurate", **filters)
+    return remote.pages(path, ACCOUNTS, partial(decode, type=type), size, search="accurate", **filters)
 
 
 async def _load[Item](remote: Remote, kind: str, type: type[Item], **filters: str) -> list[Item]:

@@ -16,6 +16,7 @@ from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import ClientError, NotFound
+from nacos_core.client.paging import RESOURCES
 from nacos_core.client.resources import PAGE_COUNT, PATH, RemoteResource
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items
@@ -37,7 +38,7 @@ class AiRegistry:
     def list(self, kind: Kind | None = None, *, name: str = "") -> Items[AiSummary]:
         """Iterate over the resources, or over those whose names contain ``name``."""
         filters = {"namespaceId": self._remote.namespace, "resourceType": kind or "", "name": name}
-        return self._remote.pages(f"{PATH}/list", partial(decode, type=AiSummary), PAGE_COUNT, **filters)
+        return self._remote.pages(f"{PATH}/list", RESOURCES, partial(decode, type=AiSummary), PAGE_COUNT, **filters)
 
     async def get(self, kind: Kind, name: str) -> AiResource:
         """Return the settings and the versions of a resource."""

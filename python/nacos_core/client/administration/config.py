@@ -66,21 +66,15 @@ class Configurations(ConfigClient):
             data_id, group, content: patterns in which ``*`` matches any text.
             progress: counts configurations.
         """
-        from nacos_core.client.administration.remote import encode, to_page
+        from nacos_core.client.administration.remote import encode
         from nacos_core.client.http.configs import CLIENT_PAGE_COUNT, parse_config
+        from nacos_core.client.paging import CONFIGS, PagedList
 
         filters = encode(data_id=data_id, group=group, content=content, tags=tags, application=application, types=type)
-
-        async def read(position: str) -> Page[FoundConfig]:
-            number = int(position or 1)
-            found = await self._session.remote.configs.search_page(
-                encode(pageNo=number, pageSize=CLIENT_PAGE_COUNT), **filters
-            )
-            if progress and (total := found.get("totalCount")):
-                progress(min(number * CLIENT_PAGE_COUNT, total), total)
-            return to_page(found, position, parse_config)
-
-        return Items(read)
+        pages = PagedList(
+            lambda page: self._session.remote.configs.search_page(page, **filters), CONFIGS, CLIENT_PAGE_COUNT
+        )
+        return pages.iterate(parse_config, progress)
 
     async def stored(self, data_id: str, *, group: str = DEFAULT_GROUP) -> StoredConfig | None:
         """Return a configuration as it was written, with its attributes. ``get`` returns a template filled in."""
@@ -98,9 +92,16 @@ class Configurations(ConfigClient):
 
     def history(self, data_id: str, *, group: str = DEFAULT_GROUP, page_size: int = 100) -> Items[ListedEvent]:
         """Iterate over the events of a configuration, newest first."""
-        return Items(
-            lambda position: self._one(data_id, group).read_history(position, min(page_size, _EVENTS_COUNT_MAX))
-        )
+        seen = set[str]()
+
+        async def read(position: str) -> Page[ListedEvent]:
+            """New events push others to the next page. Only the oldest are removed, so no page skips one."""
+            events, after = await self._one(data_id, group).read_history(position, min(page_size, _EVENTS_COUNT_MAX))
+            new = [each for each in events if each.id not in seen]
+            seen.update(each.id for each in new)
+            return Page(new, after)
+
+        return Items(read)
 
     async def event(self, data_id: str, event: AnyChange, *, group: str = DEFAULT_GROUP) -> HistoryEvent:
         """Return an event with the content before it. The event that created a configuration has its first content.

@@ -12,7 +12,7 @@ from nacos_core.client.administration.terms import Change, submittable
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
 from nacos_core.client.spelling import option
-from nacos_core.common.items import Items, Page, one_page
+from nacos_core.common.items import Items, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
@@ -53,16 +53,16 @@ class Services(NamingClient):
     def names(self, *, group: str = DEFAULT_GROUP) -> Items[str]:
         """Iterate over the names of all services of a group."""
         from nacos_core.client.http.fallback import Fallback
+        from nacos_core.client.paging import Listing, PagedList
 
         plain = copy(self)
         plain._requests = Fallback(self._session)
 
-        async def read(position: str) -> Page[str]:
-            number = int(position or 1)
-            page = await plain.services(group=group, page=number, page_size=_PAGE_COUNT)
-            return Page(page.names, str(number + 1) if page.names and number * _PAGE_COUNT < page.count else None)
+        async def request(page: dict[str, str]) -> dict[str, object]:
+            found = await plain.services(group=group, page=int(page["pageNo"]), page_size=int(page["pageSize"]))
+            return {"pageItems": found.names, "totalCount": found.count}
 
-        return Items(read)
+        return PagedList(request, Listing("services"), _PAGE_COUNT).iterate(str)
 
     @one_page
     async def stored(self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "") -> Sequence[StoredInstance]:

@@ -11,10 +11,11 @@ from nacos_core.client.administration.terms import AnyChange, Change, Confirm, F
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotSupported, Objected, ServerRefused
 from nacos_core.client.http.api import AdminApi
+from nacos_core.client.paging import Listing, PagedList
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
-from nacos_core.common.items import Items, Page
+from nacos_core.common.items import Items
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
 from nacos_core.common.suggestions import guess_of
@@ -185,15 +186,10 @@ class Remote:
         return decode(await self.send("POST", path, **fields), type)
 
     def pages[Answer](
-        self, path: str, read_item: Callable[[Any], Answer], size: int, /, **fields: object
+        self, path: str, listing: Listing, read_item: Callable[[Any], Answer], size: int, /, **fields: object
     ) -> Items[Answer]:
         """Iterate over a list in the pages of Nacos."""
-
-        async def read(position: str) -> Page[Answer]:
-            found = await self.send("GET", path, **fields, pageNo=position or 1, pageSize=size)
-            return to_page(found or {}, position, read_item)
-
-        return Items(read)
+        return PagedList(lambda page: self.send("GET", path, **fields, **page), listing, size).iterate(read_item)
 
     async def explain[Answer](self, request: Awaitable[Answer]) -> Answer:
         """Return the result of a request. Raise ``NotSupported`` if the server lacks its route."""
@@ -226,13 +222,6 @@ class Remote:
     def name_config(self, data_id: str, group: str) -> dict[str, str]:
         """Return the parameters that name a configuration."""
         return {"namespaceId": self.namespace, "groupName": group, "dataId": data_id}
-
-
-def to_page[Answer](found: dict[str, Any], position: str, read_item: Callable[[Any], Answer]) -> Page[Answer]:
-    """Read a page in the form of Nacos, whose position is its number."""
-    items, number = found.get("pageItems") or [], int(position or 1)
-    has_more = items and number < int(found.get("pagesAvailable") or 0)
-    return Page([read_item(each) for each in items], str(number + 1) if has_more else None)
 
 
 def encode(**fields: object) -> dict[str, str]:

@@ -4,7 +4,8 @@ import io
 import json
 import zipfile
 from collections.abc import AsyncIterator, Iterable, Sequence
-from contextlib import aclosing, suppress
+from contextlib import suppress
+from itertools import batched
 from typing import Any, Final
 
 from nacos_core.client.any_server.model import (
@@ -21,6 +22,7 @@ from nacos_core.client.any_server.model import (
 from nacos_core.client.any_server.server import PAGE_COUNT, AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.http.location import is_before
+from nacos_core.client.paging import CONFIGS, Listing
 from nacos_core.client.values import NO_VALUES, list_values
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.config import archive, metadata_yaml
@@ -31,6 +33,7 @@ from nacos_core.formats.content_types import DEFAULT_TYPE, type_of_name
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
 _CAPACITY: Final = {3: "/nacos/v3/admin/cs/capacity", 1: "/nacos/v1/cs/capacity"}
+_EVENTS: Final = Listing("earlier versions", ("id",))
 _EXISTS: Final = 410
 _CHANGED: Final = "it was changed on the target in the meantime"
 _NARROW_TABLES: Final = "it has a character such as an emoji, which MySQL stores only in tables with utf8mb4"
@@ -77,7 +80,7 @@ async def list_tenant(server: AnyServer, namespace: str, *, tenant: str = "") ->
     of_values = ""
     if server.gives_finished and await server.has_values():  # a change of a value leaves the templates as they are
         of_values = " " + digest_of([each.revision for each in await list_values(server.admin, namespace)])
-    async for items in server.pages(path, query, page_count):
+    for items in batched(await server.read_list(CONFIGS, path, query, page_count), page_count, strict=False):
         yield {_key(each): _read_listed(each, of_values) for each in items}
 
 
@@ -343,12 +346,11 @@ async def load_history(server: AnyServer, namespace: str, key: Key, count: int) 
     """Return the versions before the current one, oldest first."""
     query = server.locate(namespace, key)
     path = f"{_HISTORY[3]}/list" if server.version == 3 else _HISTORY[1]
-    ids: list[str] = []
-    async with aclosing(server.pages(path, query | {"search": "accurate"})) as pages:
-        async for items in pages:
-            ids += [str(each["id"]) for each in items if _is_update(each)]
-            if len(ids) >= count:
-                break
+    query_of_list = query | {"search": "accurate"}
+    rows = await server.read_list(
+        _EVENTS, path, query_of_list, is_enough=lambda rows: sum(map(_is_update, rows)) >= count
+    )
+    ids = [str(each["id"]) for each in rows if _is_update(each)]
     queries = [query | {"nid": id} for id in reversed(ids[:count])]
     events = await server.admin.read_many(_HISTORY[server.version], queries)
     contents = (str(each["content"]) for each in events if each and each.get("content"))

@@ -3,8 +3,8 @@
 Nacos 3.2 has only version 3 of the API, Nacos 1.x and 2.x have version 1, and from 2.2 a part of version 2.
 """
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
-from contextlib import aclosing, suppress
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 import anyio
@@ -17,7 +17,7 @@ from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.configs import ConfigRoutes
 from nacos_core.client.http.dialects import V1, V3
 from nacos_core.client.http.location import is_before
-from nacos_core.client.paging import read_pages
+from nacos_core.client.paging import CONFIGS, Listing, PagedList
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.client.values import has_values
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
@@ -109,10 +109,8 @@ class AnyServer:
         else:  # a search with "blur" takes the namespace as a pattern
             path = "/nacos/v3/admin/cs/config/list" if self.version == 3 else "/nacos/v1/cs/configs"
             query = {"search": "blur", "dataId": ""} | self.place("*", "")
-        found = set[str]()
-        async for items in self.pages(path, query):
-            found.update(namespace_of(each.get("namespaceId") or each.get("tenant")) for each in items)
-        return found
+        rows = await self.read_list(CONFIGS, path, query)
+        return {namespace_of(each.get("namespaceId") or each.get("tenant")) for each in rows}
 
     async def count_unlisted(self) -> int | None:
         """Return the number of configurations in namespaces that were never created; None if it is not known."""
@@ -188,13 +186,17 @@ class AnyServer:
             return [found | {"tenant": each} for each in self.tenants.find(key)]
         return [found]
 
-    async def pages(self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT) -> AsyncGenerator[list[Any]]:
-        """Yield the items of all pages of a list."""
-        async with aclosing(
-            read_pages(lambda page: self.admin.request("GET", path, parameters | page), count)
-        ) as pages:
-            async for items, _ in pages:
-                yield items
+    async def read_list(
+        self,
+        listing: Listing,
+        path: str,
+        parameters: dict[str, str],
+        size: int = PAGE_COUNT,
+        is_enough: Callable[[Sequence[Any]], bool] | None = None,
+    ) -> list[Any]:
+        """Return the rows of all pages of a list. See ``PagedList``."""
+        pages = PagedList(lambda page: self.admin.request("GET", path, parameters | page), listing, size, is_enough)
+        return await pages.read()
 
 
 async def open_server(admin: AdminApi) -> AnyServer:

@@ -3,14 +3,16 @@
 import json
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from itertools import batched
 from typing import Any, Final
 
 import anyio
 import msgspec
 
 from nacos_core.client.any_server.model import NO_CHECKER, Cluster, Instance, Item, Key, Service, digest_of
-from nacos_core.client.any_server.server import AnyServer, run_all
+from nacos_core.client.any_server.server import PAGE_COUNT, AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.client.paging import IncompleteList, Listing
 
 _SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
 _SERVICE_V2: Final = "/nacos/v2/ns/service"
@@ -18,7 +20,10 @@ _SERVICE_V2: Final = "/nacos/v2/ns/service"
 _CLUSTER: Final = {3: "/nacos/v3/admin/ns/cluster", 1: "/nacos/v1/ns/cluster"}
 _INSTANCE: Final = {3: "/nacos/v3/admin/ns/instance", 1: "/nacos/v1/ns/instance"}
 _CATALOG: Final = "/nacos/v1/ns/catalog"
-_ONE_PAGE: Final = {"pageNo": "1", "pageSize": "100000"}
+_ONE_PAGE_COUNT: Final = 100_000
+_SERVICES: Final = Listing("services", ("groupName", "name", "serviceName"))
+_CATALOG_SERVICES: Final = _SERVICES._replace(rows_field="serviceList", total_field="count")
+_CATALOG_INSTANCES: Final = Listing("instances", ("ip", "port", "clusterName", "ephemeral"), "list", "count")
 _DEFAULT_CLUSTER: Final = Cluster({"type": "TCP"})
 _CREATION_TRIES: Final = 100
 _CREATION_PAUSE_SECONDS: Final = 0.05
@@ -33,20 +38,12 @@ async def list_services(server: AnyServer, namespace: str) -> AsyncIterator[list
     """Yield the services of a namespace, page by page."""
     query = {"namespaceId": namespace, "groupNameParam": "", "serviceNameParam": ""}
     if server.version == 3:
-        async for items in server.pages(f"{_SERVICE[3]}/list", query):
-            yield [(str(each["groupName"]), str(each["name"])) for each in items]
-        return
-    number, seen_count = 1, 0
-    while True:
-        page = {"withInstances": "false", "hasIpCount": "false", "pageNo": str(number), "pageSize": "500"}
-        found = await server.admin.request("GET", f"{_CATALOG}/services", query | page)
-        items = found.get("serviceList") or []
-        seen_count += len(items)
-        if items:
-            yield [(str(each["groupName"]), str(each["name"])) for each in items]
-        if not items or seen_count >= int(found.get("count") or 0):
-            return
-        number += 1
+        rows = await server.read_list(_SERVICES, f"{_SERVICE[3]}/list", query)
+    else:
+        query |= {"withInstances": "false", "hasIpCount": "false"}
+        rows = await server.read_list(_CATALOG_SERVICES, f"{_CATALOG}/services", query)
+    for items in batched(rows, PAGE_COUNT, strict=False):
+        yield [(str(each["groupName"]), str(each["name"])) for each in items]
 
 
 async def get_service(server: AnyServer, namespace: str, key: Key) -> Service | None:
@@ -154,7 +151,7 @@ async def load_cluster(server: AnyServer, namespace: str, key: Key, cluster: str
         if server.version == 3:
             listed = await server.admin.request("GET", f"{_INSTANCE[3]}/list", query)
         else:
-            listed = (await server.admin.request("GET", f"{_CATALOG}/instances", query | _ONE_PAGE)).get("list")
+            listed = await server.read_list(_CATALOG_INSTANCES, f"{_CATALOG}/instances", query, _ONE_PAGE_COUNT)
     except ServerRefused as error:
         if _is_missing(error):  # its last instance has just left
             return []
@@ -185,10 +182,9 @@ async def list_all_instances(
     found: dict[Key, list[Instance]] = {}
     if server.version == 3:
         query = {"namespaceId": namespace, "groupNameParam": "", "serviceNameParam": "", "withInstances": "true"}
-        async for items in server.pages(f"{_SERVICE[3]}/list", query):
-            for each in items:
-                hosts = [host for cluster in (each.get("clusterMap") or {}).values() for host in cluster["hosts"] or []]
-                found[str(each["groupName"]), str(each["serviceName"])] = [read_instance(host) for host in hosts]
+        for each in await server.read_list(_SERVICES, f"{_SERVICE[3]}/list", query):
+            hosts = [host for cluster in (each.get("clusterMap") or {}).values() for host in cluster["hosts"] or []]
+            found[str(each["groupName"]), str(each["serviceName"])] = [read_instance(host) for host in hosts]
         return found
     async for keys in list_services(server, namespace):
         instances = await run_all(lambda key: list_instances(server, namespace, key), keys)
@@ -215,8 +211,10 @@ async def _list_catalog(
         return key, instances
 
     # Nacos 1 counts these pages from 0, and Nacos 2 from 1. Both ignore the number if one page is enough.
-    query = {"namespaceId": namespace, "withInstances": "true"} | _ONE_PAGE
+    query = {"namespaceId": namespace, "withInstances": "true", "pageNo": "1", "pageSize": str(_ONE_PAGE_COUNT)}
     found = dict(map(read, await server.admin.request("GET", f"{_CATALOG}/services", query)))
+    if len(found) >= _ONE_PAGE_COUNT:  # this list names no total
+        raise IncompleteList(f"the list of services is incomplete: {namespace} has {_ONE_PAGE_COUNT} or more")
     if unknown:
         await server.correct_kinds()
         clusters = await run_all(lambda place: load_cluster(server, namespace, *place), unknown)

@@ -4,7 +4,7 @@ Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they f
 """
 
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import aclosing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import IO, Any, Final, Literal
 
@@ -16,7 +16,7 @@ from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi, ReadBo
 from nacos_core.client.http.dialects import V1, V3, Dialect, Route
 from nacos_core.client.http.requests import Request
 from nacos_core.client.http.transfers import Download, build_upload
-from nacos_core.client.paging import read_pages
+from nacos_core.client.paging import CONFIGS, PagedList
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.formats.content_types import type_of_name
 from nacos_core.formats.difference import content_name, unified
@@ -61,13 +61,15 @@ class ConfigRoutes:
             Unreachable, ServerRefused.
         """
         filters = {"data_id": data_id, "group": group, "content": content, "tags": tags, "types": types}
-        pages = read_pages(partial(self.search_page, application=application, **filters), count or CLIENT_PAGE_COUNT)
-        async with aclosing(pages):
-            async for items, total_count in pages:
-                for one in items:
-                    yield parse_config(one), total_count
-                if count:
-                    return
+        request = partial(self.search_page, application=application, **filters)
+        if count:
+            page = await request({"pageNo": "1", "pageSize": str(count)})
+            rows, total_count = page.get("pageItems") or [], int(page.get("totalCount") or 0)
+        else:
+            rows = await PagedList(request, CONFIGS, CLIENT_PAGE_COUNT).read()
+            total_count = len(rows)
+        for one in rows:
+            yield parse_config(one), total_count
 
     async def search_page(
         self,
