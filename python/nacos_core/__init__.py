@@ -37,7 +37,7 @@ Errors; NacosCoreError is the base class of all:
     NeedsPerson         a change does not go on by itself
     NotFound            the object of an administrative request does not exist
     NotReady            no leader accepts writes at the moment; nothing was written
-    NotSupported        the server lacks a function: it is Nacos, or an older version
+    NotSupported        the server lacks a function: it is Nacos
     Objected            a write looks like a mistake; nothing was written
     OutcomeUnknown      a write was sent but not confirmed; it may have been applied
     Overloaded          too many writes are pending; nothing was written

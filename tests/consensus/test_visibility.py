@@ -81,22 +81,6 @@ def test_follower_reports_and_waits_for_its_leader() -> None:
     assert b.index == 8
 
 
-def test_follower_of_an_older_leader_does_not_wait() -> None:
-    b = follower()
-    b.received("a", Heartbeat(3, 0, 1))
-    b.applied(5, 0.0)
-    assert (b.index, b.take_messages(3)) == (5, [])
-
-
-def test_leader_does_not_wait_for_an_older_member() -> None:
-    a = leader("b", "c")
-    report(a, "b", None)
-    a.applied(5, 0.0)
-    report(a, "c", 5)
-    assert a.index == 5
-    assert [to for to, _ in a.take_messages(1)] == ["c"]
-
-
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_absent_member_delays_once_until_it_has_caught_up(is_lost: bool) -> None:
     a = leader("b", "c")

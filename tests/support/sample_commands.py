@@ -41,7 +41,7 @@ from nacos_core.features.changes.review.state import Keyed, Reviews
 from nacos_core.features.changes.rollouts import commands as rollouts
 from nacos_core.features.changes.rollouts.evidence import Evidence
 from nacos_core.features.changes.rollouts.state import Baseline, Rollouts, Tally
-from nacos_core.features.changes.store.commands import NoteBulkWrite, PartOf
+from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.cluster.clocks.commands import ShiftTime
 from nacos_core.features.cluster.memory.commands import ForgetPast
@@ -66,6 +66,7 @@ from nacos_core.features.webhooks import commands as webhooks
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
+from nacos_core.old_data.bulk_writes import NoteBulkWrite
 from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.results.keys import KeyEdit

@@ -54,7 +54,7 @@ class NoSuchRoute(NotFound):
 
 
 class NotSupported(ServerRefused):
-    """The server lacks this function: it is Nacos or an older version, or has turned the function off."""
+    """The server lacks this function: it is Nacos, or has turned the function off."""
 
 
 class Unchanged(NothingChanges, ServerRefused):

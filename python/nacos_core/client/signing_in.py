@@ -54,11 +54,7 @@ def sign_out(context: Context, timeout_seconds: float) -> None:
     async def send() -> None:
         async with open_admin(context, timeout_seconds) as admin:
             with suppress(AccessDenied):  # it has ended already
-                await (
-                    Remote(admin, "")
-                    .lacking("it is Nacos, or an older version")
-                    .send("POST", "/nacos/v3/auth/user/logout")
-                )
+                await Remote(admin, "").lacking("it is Nacos").send("POST", "/nacos/v3/auth/user/logout")
 
     if context.token and context.expires_ms:
         anyio.run(send)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from nacos_core.client.http.api import AdminApi
 
 VALUE_PATH: Final = "/nacos/v3/admin/cs/value"
-NO_VALUES: Final = "this server has no named values: it is Nacos, or an older version"
+NO_VALUES: Final = "this server has no named values: it is Nacos"
 
 
 async def has_values(admin: AdminApi) -> bool:

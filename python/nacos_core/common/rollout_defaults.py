@@ -7,8 +7,6 @@ import msgspec
 STEPS_DEFAULT: Final = "5,25,100"
 PAUSE_SECONDS_DEFAULT: Final = 60
 TOLERANCE_PERCENT_DEFAULT: Final = 1
-NOTHING_TO_ROLL_OUT: Final = "there is nothing to roll out"
-"""Begins the refusal of a change that gives no client a content. Clients up to 0.5.0 look for this text."""
 
 
 class RolloutPlan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):

@@ -39,7 +39,7 @@ _AT_ONCE_COUNT: Final = 2
 _UNFINISHED: Final = "unfinished"
 """The digest of a resource while a run changes it. Released versions left the digests empty."""
 _NO_OWNER: Final = ("", "-")
-_NO_REGISTRY: Final = "the target is Nacos, an older version, or runs with --ai off"
+_NO_REGISTRY: Final = "the target is Nacos, or runs with --ai off"
 _CHANGED: Final = "the target has another one, which no run left so (--overwrite replaces it)"
 _NO_SCOPE: Final = "its scope is not known: copy from the database, or give --unknown-scope public or private"
 _NOTES: Final = {

@@ -176,7 +176,7 @@ class DrainReport(msgspec.Struct, rename="camel"):
     waiting: list[WaitingSubscriber] = []
     """At most 100, and none for a user who may not read the service."""
     missing_members: list[str] = []
-    """Members that did not answer, or have an older version."""
+    """Members that did not answer."""
     services: list[Key] = []
     """Namespace, group and name of the services in which the address was drained."""
 

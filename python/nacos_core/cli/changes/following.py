@@ -76,8 +76,8 @@ def report_write(
 def report_submitted(out: Printer, change: Change[object], *details: object) -> None:
     """Print a change that waits for a review or a time."""
     request = {"id": change.request_id, "state": change.state, "changeId": change.id}
-    note = change.note.replace(f"request {change.request_id}", change.id, 1)
-    out.result(out.merge(*details, request=request | ({"meetings": change.meetings} if change.meetings else {})), note)
+    meetings = {"meetings": change.meetings} if change.meetings else {}
+    out.result(out.merge(*details, request=request | meetings), change.note)
 
 
 class Reporter:

@@ -108,5 +108,5 @@ def _finish(out: Printer, notes: list[str], missing: list[str]) -> int:
         for note in notes:
             out.note(note)
     if missing:
-        out.note(f"the answer lacks the part of {', '.join(missing)}: silent, or an older version")
+        out.note(f"the answer lacks the part of {', '.join(missing)}: no answer came")
     return UNKNOWN if missing else DONE

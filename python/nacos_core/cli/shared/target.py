@@ -15,13 +15,8 @@ import click
 from nacos_core.cli.catalog import TOOLS
 from nacos_core.system.platforms import PLATFORM
 
-_COMMAND: Final = re.compile(
-    r"(?<=`)nacos-core [^`]+(?=`)"
-    # These stand without backticks.
-    r"|nacos-core changes (show|undo) [a-z]+-\d+"
-    r"|nacos-core value set \S+ --secret --namespace [\w-]+"
-    r"|^nacos-core (role|permission|user|token) .+"
-)
+_COMMAND: Final = re.compile(r"(?<=`)nacos-core [^`]+(?=`)|(?:^|(?<=^  ))nacos-core .+")
+"""A command in backticks, or on a line of its own."""
 _PLAIN_WORD: Final = re.compile(r"[\w.:/-]+")
 _LOCAL_TOOLS: Final = ("context", "dev", "restore")
 """They ask no server, and some of them cannot be imported without the core."""

@@ -13,7 +13,7 @@ from nacos_core.results.accounts import AccountDetails
 
 _PATH: Final = "/nacos/v3/auth/access"
 _POLL_SECONDS: Final = 1.0
-NO_OVERLAPS: Final = "this server keeps no old passwords or keys: it is Nacos, or an older version"
+NO_OVERLAPS: Final = "this server keeps no old passwords or keys: it is Nacos"
 
 
 async def send_revocation(remote: Remote, method: str, path: str, /, **fields: object) -> object:
@@ -28,7 +28,7 @@ class Access:
     """The way from an open site to a locked one (access.md)."""
 
     def __init__(self, remote: Remote) -> None:
-        self._remote = remote.lacking("this server does not report on access: it is Nacos, or an older version")
+        self._remote = remote.lacking("this server does not report on access: it is Nacos")
 
     async def report(self, namespace: str = "", *, since: datetime | None = None, role: str = "") -> AccessReport:
         """Return who is refused or would be. With a namespace, only those that enforcing it would cut off."""

@@ -26,7 +26,7 @@ from nacos_core.system.clock import system_wall_clock
 type Action = Literal["r", "w", "rw", "v", "u", "o"]
 
 _PATH: Final = "/nacos/v3/auth"
-_NO_RESTRICTIONS: Final = "this server can neither disable users nor limit roles: it is Nacos, or an older version"
+_NO_RESTRICTIONS: Final = "this server can neither disable users nor limit roles: it is Nacos"
 _DAY_MS: Final = 86_400_000
 
 
@@ -183,7 +183,7 @@ class Tokens:
     """The access tokens of programs, such as scrapers and pipelines."""
 
     def __init__(self, remote: Remote) -> None:
-        self._remote = remote.lacking("this server has no access tokens: it is Nacos, or an older version")
+        self._remote = remote.lacking("this server has no access tokens: it is Nacos")
 
     def list(self) -> Items[ListedToken]:
         """Iterate over the tokens, without their texts."""

@@ -26,7 +26,7 @@ from nacos_core.results.ai import MAIN_FILES, AiContent, AiResource, AiSummary, 
 
 Grant: TypeAlias = Literal["r", "rw", "none"]
 
-_LACK: Final = "this server has no AI registry: it is Nacos, an older version, or runs with --ai off"
+_LACK: Final = "this server has no AI registry: it is Nacos, or runs with --ai off"
 
 
 class AiRegistry:

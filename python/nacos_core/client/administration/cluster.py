@@ -137,7 +137,7 @@ class Cluster:
             expect: the id of a key. The result is incomplete while a member does not use it.
             wait_seconds: wait up to this long for a complete result.
         """
-        remote = self._remote.lacking("this server cannot encrypt its data: it is Nacos, or an older version")
+        remote = self._remote.lacking("this server cannot encrypt its data: it is Nacos")
         deadline = anyio.current_time() + wait_seconds
         while True:
             found = await remote.get(f"{_CORE}/encryption", ClusterEncryption)

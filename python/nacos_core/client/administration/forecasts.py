@@ -21,7 +21,7 @@ _KINDS: Final = ("values", "publish", "remove")
 
 
 async def foresee(admin: AdminApi, changes: dict[str, Any], at: datetime | None, **flags: object) -> Forecast | None:
-    """Return the forecast for changes in the form of an apply; None if the server is Nacos, or an older version.
+    """Return the forecast for changes in the form of an apply; None if the server is Nacos.
 
     Args:
         at: their time, if they are scheduled.

@@ -67,7 +67,7 @@ class GrayReleases:
     """The contents that only some clients of a configuration get (reference/gray.md)."""
 
     def __init__(self, remote: Remote) -> None:
-        self._remote = remote.lacking("this server cannot manage gray releases: it is Nacos, or an older version")
+        self._remote = remote.lacking("this server cannot manage gray releases: it is Nacos")
 
     @one_page
     async def list(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Sequence[GrayVersion]:

@@ -38,7 +38,7 @@ Item: TypeAlias = KeyValue | Mapping[str, object] | None
 
 _PATH: Final = "/nacos/v3/admin/cs/config/key"
 _NO_HISTORY: Final = (
-    "this server has no history of keys: it is Nacos, or an older version. "
+    "this server has no history of keys: it is Nacos. "
     "`nacos-core config history` lists the versions of the whole content"
 )
 

@@ -75,7 +75,7 @@ class OneConfig:
 
     async def read_schema(self) -> AttachedSchema:
         """Return the schema, and why it is not enforced."""
-        remote = self._remote.lacking("this server checks no schemas: it is Nacos, or an older version")
+        remote = self._remote.lacking("this server checks no schemas: it is Nacos")
         return await remote.get(f"{_CONFIG}/schema", AttachedSchema, **self._key)
 
     async def read_delivery(self) -> Delivery:

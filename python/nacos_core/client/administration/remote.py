@@ -167,10 +167,10 @@ class Remote:
         return Change(receipt.id or id, "done", details, cluster=receipt.cluster, meetings=meetings)
 
     async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
-        lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"
+        lack = f"{self.admin.servers[0]} has no reviews: it is Nacos"
         await self.lacking(lack).send("GET", f"{PROTECTIONS_PATH}/list")
-        if not (id := review.get("reviewId", "0")).isdecimal():
-            review = review | {"reviewId": str(await self.find_request(id))}
+        if "reviewId" in review:
+            review = review | {"reviewId": str(await self.find_request(review["reviewId"]))}
         return {"nacos-review": urlencode(review)}
 
     async def send(self, method: str, path: str, /, **fields: object) -> Any:

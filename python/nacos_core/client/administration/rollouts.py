@@ -22,7 +22,7 @@ Status: TypeAlias = ReviewRequest | RolloutStatus | ChangeRow
 OUTAGE_SECONDS: Final = 120
 """How long a command that waits tries to reach a server, such as during a restart."""
 ROLLOUT_PATH: Final = "/nacos/v3/admin/cs/rollout"
-NOT_SUPPORTED: Final = "nothing was changed, because this server has no --steps: it is Nacos, or an older version"
+NOT_SUPPORTED: Final = "nothing was changed, because this server has no --steps: it is Nacos"
 _REFRESH_SECONDS: Final = 0.5
 REQUEST_PATH: Final = "/nacos/v3/admin/review/request"
 _LISTED_COUNT: Final = 2000
@@ -53,7 +53,7 @@ async def _begin(remote: Remote, request: Awaitable[Any]) -> Change[Any]:
 
 async def load(remote: Remote, key: dict[str, str] | None = None) -> list[RolloutStatus]:
     """Return all rollouts, or those that match the parameters of a key."""
-    remote = remote.lacking("this server has no rollouts: it is Nacos, or an older version")
+    remote = remote.lacking("this server has no rollouts: it is Nacos")
     return await remote.get(f"{ROLLOUT_PATH}/list", list[RolloutStatus], **key or {"namespaceId": "*"})
 
 

@@ -34,7 +34,7 @@ class Webhooks:
     """The receivers of the cluster's events."""
 
     def __init__(self, remote: Remote) -> None:
-        self._remote = remote.lacking("this server has no webhooks: it is Nacos, or an older version")
+        self._remote = remote.lacking("this server has no webhooks: it is Nacos")
 
     @one_page
     async def list(self) -> Sequence[ListedWebhook]:

@@ -44,7 +44,7 @@ CLIENT_CHECK_SECONDS: Final = 10.0
 """Minimum time for the answer to a check, while a server works on a long request."""
 _ROUND_PAUSE_SECONDS: Final = 0.1
 _CHECK: Final = Request("GET", "/nacos/v3/admin/core/state/liveness")
-"""Any response will do, so older servers need not have this path."""
+"""Any response will do, so a Nacos need not have this path."""
 _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 
@@ -376,4 +376,8 @@ class AdminApi:
         kind = await self.identify()
         if kind.startswith("Nacos"):
             return f"this server cannot do that: it is {kind}, which has no {path}"
-        return f"this server has no {path}: it is an older version, or has turned it off" if kind else text
+        return (
+            f"this server has no {path}: it has turned that off, or its version is older than the client's"
+            if kind
+            else text
+        )

@@ -60,7 +60,7 @@ async def download_backup(admin: AdminApi, file: IO[bytes], progress: Progress |
             return int(await admin.send(request, save))
         return int(await admin.without_confirmation().send(request, save))  # the backup says that it is not current
     except NoSuchRoute:
-        raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
+        raise NotFound("this server makes no backups: it is Nacos", 404) from None
 
 
 def build_upload(content: bytes, progress: Progress | None) -> Request:

@@ -39,7 +39,7 @@ class Answers[A]:
 
     @property
     def missing(self) -> list[str]:
-        """The addresses of the silent members, and of those that have responded without an answer, as older ones do."""
+        """The addresses of the silent members, and of those that have responded without an answer."""
         return sorted(address for node_id, address in self.addresses.items() if node_id not in self.by_id)
 
     def is_silent(self, node_id: str) -> bool:

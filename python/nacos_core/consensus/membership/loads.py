@@ -34,7 +34,6 @@ class ClientCount(msgspec.Struct, frozen=True, array_like=True, tag_field="answe
     cpu: float
     """CPU usage, 0 to 1."""
     report: MemberReport | None = None
-    """None: the member has an older version."""
 
 
 class RedirectClients(msgspec.Struct, frozen=True, array_like=True, tag_field="question", tag="send-away", gc=False):

@@ -364,7 +364,7 @@ class Leader:
         progress.sent_commit_index = self._known_commit_index(progress)
         lost_index = progress.lost_index if progress.match_index < progress.lost_index else 0
         term = self._server.current_term
-        return Heartbeat(term, progress.sent_commit_index, round_number, None, is_transferring, lost_index)
+        return Heartbeat(term, progress.sent_commit_index, round_number, 0, is_transferring, lost_index)
 
     def _known_commit_index(self, progress: Progress) -> int:
         # Never send a follower a commit index above its match index: later entries in its log may differ.

@@ -79,8 +79,8 @@ class Heartbeat(_Message, frozen=True, tag="beat"):
     term: Number
     commit_index: Number
     round: Number
-    visible_index: Number | None = None
-    """All live members have applied the log up to here (see ``visibility``); None: the leader runs an older version."""
+    visible_index: Number = 0
+    """All live members have applied the log up to here (see ``visibility``)."""
     is_transferring: bool = False
     """A long message is under way between the leader and a voter, so writes take longer."""
     lost_index: Number = 0
@@ -99,8 +99,8 @@ class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
 
     term: Number
     round: Number
-    applied_index: Number | None = None
-    """Index up to which the sender has applied the log; None: it runs an older version."""
+    applied_index: Number = 0
+    """Index up to which the sender has applied the log."""
     is_receiving: bool = False
     """A long message of the leader is arriving. Heartbeats wait behind it."""
     is_full: bool = False
@@ -110,9 +110,9 @@ class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
     wanted_snapshot_index: Number = 0
     """The sender's applied state is wrong. It needs a snapshot that ends at this index or later."""
     takes_offers: bool = False
-    """The sender knows ``Heartbeat.offered_index``."""
-    awaited_index: Number | None = None
-    """Clients of the sender wait for the entries up to here to become visible; None: for all that it has applied."""
+    """The sender is a follower that has answered a round, and commits at ``Heartbeat.offered_index``."""
+    awaited_index: Number = 0
+    """Clients of the sender wait for the entries up to here to become visible."""
 
 
 class InstallSnapshot(_Message, frozen=True, tag="snapshot"):

@@ -2,8 +2,7 @@
 
 Otherwise a client notified by one member could read the old content from another one. Followers report their applied
 index in their heartbeat responses, and the leader announces the index that all of them have applied: at once to those
-whose clients wait for it, and to the others with the next heartbeat. Members of older versions send neither field: a
-leader does not wait for such a follower, and followers of such a leader do not wait at all.
+whose clients wait for it, and to the others with the next heartbeat.
 
 Far members have their own visible index, so that no write waits for the slow link. The leader computes both.
 """
@@ -29,7 +28,7 @@ class _Member(msgspec.Struct):
     """The leader's view of another member."""
 
     is_awaited: bool
-    """Whether entries wait for this member. False: it is down, slow or of an older version, until it has caught up."""
+    """Whether entries wait for this member. False: it is down or slow, until it has caught up."""
     applied_index: int = 0
     awaited_index: int = 0
     """Its clients wait for the entries up to here to become visible."""
@@ -57,8 +56,8 @@ class Visibility:
         """Deadlines up to this index were already extended."""
         self._leader_id = ""
         self._is_leading = False
-        self._leader_index: int | None = 0
-        """The visible index announced by the leader; None: it runs an older version and announces nothing."""
+        self._leader_index = 0
+        """The visible index announced by the leader."""
         self._reported_index = 0
         self._members: dict[str, _Member] = {}
         """All other members; only set at the leader."""
@@ -183,7 +182,7 @@ class Visibility:
                     member.announced_index = self.index
                     messages.append((node_id, Heartbeat(term, 0, 0, self.index)))
             return messages if self._far is None else messages + self._far.take_messages(term)
-        if not self._leader_id or self._leader_index is None or self._reported_index == self._applied_index:
+        if not self._leader_id or self._reported_index == self._applied_index:
             return []
         self._reported_index = self._applied_index
         return [(self._leader_id, HeartbeatResponse(term, 0, self._applied_index, awaited_index=self._awaited_index))]
@@ -191,13 +190,8 @@ class Visibility:
     # --- calculation -----------------------------------------------------------------------------------------------
 
     def _take_report(self, member: _Member, report: HeartbeatResponse) -> None:
-        applied_index = report.applied_index
-        if applied_index is None:
-            member.is_awaited = False
-            return
-        member.applied_index = applied_index
-        member.awaited_index = applied_index if report.awaited_index is None else report.awaited_index
-        if applied_index >= self._round_indexes[0]:
+        member.applied_index, member.awaited_index = report.applied_index, report.awaited_index
+        if report.applied_index >= self._round_indexes[0]:
             member.is_awaited = True
 
     def _advance(self, at_least: int = 0) -> None:
@@ -206,7 +200,7 @@ class Visibility:
             for member in self._members.values():
                 if member.is_awaited and member.applied_index < index:
                     index = member.applied_index
-        elif self._leader_index is not None:
+        else:
             index = min(index, self._leader_index)
         self.index = max(self.index, index, at_least)
         while self._waiting and self._waiting[0][0] <= self.index:

@@ -50,7 +50,7 @@ class EraGuard:
         return self._describe() if era_of(self._log.term) else None
 
     def admits(self, sender_id: str, message: ReplicaMessage, theirs: Lineage | None) -> bool:
-        """Return whether the replica may get a message. ``theirs`` is None in the first era, and from 0.4.0."""
+        """Return whether the replica may get a message. ``theirs`` is None in the first era."""
         if theirs is None and not self._has_later_era(message):
             return True
         own, configuration = self._describe(), self._state.configuration

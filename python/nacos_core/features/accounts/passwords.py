@@ -1,13 +1,13 @@
 """Slow salted password hashes. A hash names its scheme and its costs, so that both can change."""
 
 import base64
-import hashlib
 import hmac
 import re
 from typing import Final, NamedTuple
 
 from nacos_core._core import argon2id
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt, verify_bcrypt
+from nacos_core.old_data.scrypt_hashes import verify_scrypt
 from nacos_core.replication.commands import encode, md5
 
 SALT_BYTES: Final = 16
@@ -17,7 +17,6 @@ MEMORY_KIB: Final = 12 * 1024
 PASSES: Final = 3
 
 _HASH_BYTES: Final = 32
-_SCRYPT_BYTES_MAX: Final = 64 * 1024 * 1024
 _read_argon2 = re.compile(r"\$argon2id\$v=19\$m=(\d+),t=(\d+),p=1\$([^$]+)\$(\S+)").match
 
 
@@ -52,14 +51,10 @@ def verify_password(password: str, stored: str) -> bool:
     """
     if is_bcrypt(stored):
         return verify_bcrypt(password, stored)
-    if found := _read_argon2(stored):
-        memory_kib, passes, salt, digest = found.groups()
-        made = argon2id(_to_bytes(password), _decode(salt), int(memory_kib), int(passes))
-    else:
-        scheme, log2_n, block_size, parallel, salt, digest = stored.split("$")
-        if scheme != "scrypt":
-            raise ValueError(f"unknown type of password hash {scheme!r}")
-        made = _scrypt(password, _decode(salt), int(log2_n), int(block_size), int(parallel))
+    if not (found := _read_argon2(stored)):
+        return verify_scrypt(_to_bytes(password), stored)
+    memory_kib, passes, salt, digest = found.groups()
+    made = argon2id(_to_bytes(password), _decode(salt), int(memory_kib), int(passes))
     return hmac.compare_digest(made, _decode(digest))
 
 
@@ -90,8 +85,3 @@ def _decode(text: str) -> bytes:
 
 def _to_bytes(password: str) -> bytes:
     return password.encode("utf-8", "surrogatepass")
-
-
-def _scrypt(password: str, salt: bytes, log2_n: int, block_size: int, parallel: int) -> bytes:
-    costs = {"n": 1 << log2_n, "r": block_size, "p": parallel}
-    return hashlib.scrypt(_to_bytes(password), salt=salt, maxmem=_SCRYPT_BYTES_MAX, dklen=_HASH_BYTES, **costs)

@@ -14,7 +14,6 @@ JSONRPC: Final = "JSONRPC"
 """The default transport."""
 _OLD_VERSION, _NEW_VERSION = "0.3.0", "1.0"
 """The defaults for a card with ``url``, and for one with ``supportedInterfaces``."""
-_OLD_ADDRESS_FIELDS: Final = ("url", "preferredTransport", "protocolVersion", "additionalInterfaces")
 _ROOT: Final = "agentCard"
 _JAVA_CLIENT: Final = re.compile(r"Nacos-Java-Client:v(\d{1,9})\.(\d{1,9})\.(\d{1,9})")
 _STRICT_JAVA_CLIENT: Final = (3, 3, 1)
@@ -150,12 +149,10 @@ def unite(card: Object) -> Object:
     return _unite(conform(card, _CARD, _ROOT))
 
 
-def repair(card: Object) -> Object:
-    """Do the same for a card that 0.2.0 has stored. It loses the fields that no client could decode."""
-    card = conform(card, _CARD, _ROOT, drops=True)
-    if not is_old(card.get("protocolVersion", "")):  # 0.2.0 took the first interface for these, whatever its version
-        card = {name: each for name, each in card.items() if name not in _OLD_ADDRESS_FIELDS}
-    return _unite(card)
+def drop_unreadable(card: Object) -> Object:
+    """Return a card without the fields that no client could decode."""
+    readable: Object = conform(card, _CARD, _ROOT, drops=True)
+    return readable
 
 
 def for_clients(card: Object) -> Object:

@@ -14,6 +14,7 @@ from nacos_core.domain.naming.model import Instance
 from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.state import Resource, ResourceVersion
+from nacos_core.old_data.ai_documents import repair_card
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -120,7 +121,7 @@ def parse_card(content: bytes) -> Card:
 def read_card(state: StateMachine, agent: Resource, version: ResourceVersion) -> Card:
     """Return a stored card in the form that all clients decode."""
     card = msgspec.json.decode(AGENT.read_files(state, agent, version)[CARD], type=Card)
-    return a2a.for_clients(card if version.attributes.items() >= _UNITED.items() else a2a.repair(card))
+    return a2a.for_clients(card if version.attributes.items() >= _UNITED.items() else repair_card(card))
 
 
 def read_registration(text: str | None) -> str:

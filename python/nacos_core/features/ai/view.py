@@ -7,7 +7,6 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.domain.ai import server_json
 from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS, Files
 from nacos_core.domain.ai.rules import Refused
 from nacos_core.domain.naming.model import read_service
@@ -16,13 +15,12 @@ from nacos_core.features.ai.documents import (
     Frontend,
     ServerRecord,
     ServiceRef,
-    Specification,
     VersionDetail,
     read_fields,
     read_specification,
-    to_json,
 )
 from nacos_core.features.ai.release import STDIO, address_of
+from nacos_core.old_data.ai_documents import convert_server
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -51,7 +49,7 @@ def build_list_entry(server: ServerRecord) -> Document:
 def build_detail(hub: Hub, server: ServerRecord, version: str, files: Files, now_ms: int) -> Document:
     """Return a version with its tools, resources and endpoints."""
     stored = read_specification(files[SERVER])
-    specification = stored if stored.protocol else _convert_stored(files[SERVER]) or stored
+    specification = stored if stored.protocol else convert_server(files[SERVER]) or stored
     own = {name: value for name, value in specification.fields.items() if name not in _INTERNAL_FIELDS}
     shown: dict[str, object] = {
         **own,
@@ -72,14 +70,6 @@ def build_detail(hub: Hub, server: ServerRecord, version: str, files: Files, now
         shown["backendEndpoints"] = backends if specification is stored else backends or frontends[0]
         shown["frontendEndpoints"] = [endpoint for each in frontends for endpoint in each]
     return shown
-
-
-def _convert_stored(content: bytes) -> Specification | None:
-    """Convert a standard ``server.json`` that 0.2.0 has stored as it was. Return None for any other specification."""
-    with suppress(Refused):
-        if server_json.is_standard(content):
-            return read_specification(to_json(server_json.convert(content).specification))
-    return None
 
 
 def add_nulls(detail: Document) -> dict[str, object]:

@@ -307,7 +307,7 @@ class UndoChange(ApplyChanges, frozen=True, tag="config.undo"):
 
 
 def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges:
-    """Return an apply that also changes these values. Without any it keeps its tag, which older members know."""
+    """Return an apply that also changes these values."""
     return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
 
 

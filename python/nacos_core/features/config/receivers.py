@@ -58,7 +58,7 @@ UNREPORTED: Final = Topic(JsonQuestion("config-unreported", list[Key]), Table(Un
 REJECTED_VERSIONS: Final = Topic(
     NoWords("clients", "config-rejected-versions", ""), Table(RejectedVersion), is_own_early=True
 )
-"""``tasks/reports.py`` answers these four topics. Members of 0.2.0 do not know them."""
+"""``tasks/reports.py`` answers these four topics."""
 
 
 type ForEach = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]

@@ -23,7 +23,7 @@ class Neighbours(msgspec.Struct, rename="camel"):
     last_read_time: int
     complete_since: int
     udp_ports: list[int] = []
-    """For ``NeighboursAnswer.udp_ips``. Members of 0.4.0 send none."""
+    """For ``NeighboursAnswer.udp_ips``."""
 
 
 class NeighboursAnswer(NamedTuple):

@@ -74,7 +74,7 @@ class OpenChange(PlannedChange):
         """Return the result of the apply that has made this change."""
         match self.change.state:
             case "draft" | "open" | "scheduled" as state:
-                note = f"request {self.change.request_id} has this apply already: nacos-core changes show {self.id}"
+                note = f"{self.id} has this apply already: `nacos-core changes show {self.id}`"
                 return Change(self.id, state, request_id=self.change.request_id, note=note)
             case _:
                 return Change(self.id, "running")

@@ -186,7 +186,7 @@ class NewRollout(PlanParameters):
 async def start_rollout(call: Call, params: NewRollout) -> Deferred:
     """Give a new content to the clients of a configuration in steps, and take it back if they fail.
 
-    Send checks to `/checked`: a server of 0.2.0 lacks that path, but would ignore them at the other.
+    Send outside checks to `/checked`.
     """
     context = call.context
     steps, pause_seconds, tolerance_percent, checks = await read_plan(context, params.plan)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.rollouts.reasons import say
@@ -100,7 +99,7 @@ def build_releases(state: StateMachine, apply: ApplyChanges) -> list[Release]:
         releases.append((release, filling))
     if not releases:
         why = "it gives no configuration a new content, and removals take effect only at the end"
-        raise CommandRefused(f"{NOTHING_TO_ROLL_OUT}: {why}. Make the change without steps")
+        raise CommandRefused(f"there is nothing to roll out: {why}. Make the change without steps")
     return releases
 
 

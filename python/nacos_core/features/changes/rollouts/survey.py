@@ -78,7 +78,7 @@ class Report(msgspec.Struct, array_like=True):
     rejections: dict[str, str] = {}
     """The reasons of those that have rejected it."""
     listeners: list[list[Listener]] = []
-    """For each configuration of the rollout. Members of 0.4.0 send none."""
+    """For each configuration of the rollout."""
     trying: set[str] = set()
     """Addresses whose ``sync`` gets the new version, and has neither applied nor rejected it yet."""
 

@@ -42,24 +42,3 @@ class PartOf(Command, frozen=True, tag="change.part"):
                 if self.kind in get_args(BulkKind):
                     store.take_number("bulk")
         return outcome
-
-
-class NoteBulkWrite(Command, frozen=True, tag="config.bulk"):
-    """Record earlier events as one change. Only 0.3.0 proposes it."""
-
-    need = "nothing"
-
-    kind: BulkKind
-    user: str | None
-    message: str
-    ranges: list[tuple[int, int]]
-    """The newest first."""
-
-    def parts(self, state: StateMachine) -> Parts:
-        return ()
-
-    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
-        store = state[ChangeStore]
-        store.describe(self.kind, self.user, self.message)
-        store.note(ranges=tuple(reversed(self.ranges)))
-        return store.take_number("bulk")

@@ -4,7 +4,7 @@ from typing import Final
 
 from nacos_core.features.cluster.unmerged.comparison import Comparison, is_shared
 from nacos_core.features.cluster.unmerged.files import Report, list_due_reports
-from nacos_core.features.cluster.unmerged.lists import RELEASED, KeptChange, KeptConfig, KeptValue, keep_latest
+from nacos_core.features.cluster.unmerged.lists import KeptChange, KeptConfig, KeptValue, keep_latest
 from nacos_core.features.cluster.unmerged.tasks import TOPIC, Part, Question, Unmerged
 from nacos_core.results.cluster import ComparedChange, UnmergedChange, UnmergedChanges
 from nacos_core.server import responses
@@ -92,8 +92,7 @@ async def _collect(call: Call, *, dismisses: bool) -> UnmergedChanges:
 
 async def _spread_settled(call: Call, parts: dict[str, Part], settled: set[Report]) -> None:
     """Let all members store the settled reports, so that these outlast the members that they concern."""
-    keepers = [part for part in parts.values() if part.gaps is not None]  # members of 0.4.0 keep none
-    if any(set(part.settled) != settled for part in keepers):
+    if any(set(part.settled) != settled for part in parts.values()):
         await _ask(call, Question(settles=sorted(settled)))
 
 
@@ -112,12 +111,8 @@ def _summarize(
 
 
 def _find_gaps(parts: dict[str, Part], due: set[Report], addresses: dict[str, str]) -> list[str]:
-    gaps, due_ids = [], {each.node_id for each in due}
-    for address, part in sorted(parts.items()):
-        if part.gaps is not None:
-            gaps += [f"{address} {each}" for each in part.gaps]
-        elif part.changes or not part.is_complete or address in map(addresses.get, due_ids):
-            gaps.append(f"{address} {RELEASED}")
+    due_ids = {each.node_id for each in due}
+    gaps = [f"{address} {each}" for address, part in sorted(parts.items()) for each in part.gaps or ()]
     if "" in due_ids:
         gaps.append("version 0.4.0 has made a forced promotion, and that version did not keep every lost change")
     if gone := sorted(due_ids - {"", *addresses}):

@@ -101,11 +101,7 @@ class Comparison:
 
     def judge(self, change: KeptChange) -> Now:
         """Return "differs" only if repeating the change reverts nothing; an empty text if it has no history."""
-        if change.item is not None:
-            item = change.item
-        elif change.key is not None:  # from a member of 0.4.0
-            item = Item("config", change.key)
-        else:
+        if (item := change.item) is None:
             return ""
         present = next((each.mark for each in read_edits(self._state, item)), None)
         if change.marks:

@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 from typing import Final
 
 import msgspec
-from msgspec.structs import replace
 
 from nacos_core._core import DataKeys, __version__
 from nacos_core.common.decoding import DECODING_ERRORS
@@ -16,8 +15,8 @@ from nacos_core.consensus.raft.snapshots import FrozenReplica
 from nacos_core.domain.backups import Description
 from nacos_core.features.backup import folder
 from nacos_core.features.backup.file_format import pack
-from nacos_core.features.cluster.unmerged.comparison import digest_config
-from nacos_core.features.cluster.unmerged.lists import UNREADABLE, Item, KeptChange, Mark, UnmergedList
+from nacos_core.features.cluster.unmerged.lists import UNREADABLE, UnmergedList
+from nacos_core.old_data.unmerged_lists import add_marks
 from nacos_core.system.data_keys import StoredKeys
 from nacos_core.system.storage import Folder, Storage
 
@@ -139,21 +138,10 @@ class UnmergedFiles:
                 if keys is None or self._key_id not in keys.ids:
                     raise ValueError(f"it needs the data key {self._key_id}")
                 data = keys.open(UNMERGED_FILE.encode(), data)
-            kept = msgspec.msgpack.decode(data, type=UnmergedList)
-            return replace(kept, changes=[_add_mark(each, kept) for each in kept.changes])
+            return add_marks(msgspec.msgpack.decode(data, type=UnmergedList))
         except FileNotFoundError:
             if not self.find("*"):
                 return None
         except (OSError, *DECODING_ERRORS) as error:
             _logger.error("cannot read %s, so only the backup has its changes: %s", UNMERGED_FILE, error)
         return UnmergedList(is_complete=False, gaps=(UNREADABLE,))
-
-
-def _add_mark(change: KeptChange, kept: UnmergedList) -> KeptChange:
-    """Complete a change that 0.4.0 has stored, so that its type and its attributes are compared too."""
-    if change.key is None or change.item is not None:
-        return change
-    digest = ""
-    if (version := kept.versions.get(change.key)) is not None:
-        digest = digest_config(change.md5, version.type, version.encrypted_data_key, version.attributes)
-    return replace(change, item=Item("config", change.key), marks=(Mark(0, change.time_ms, digest),))

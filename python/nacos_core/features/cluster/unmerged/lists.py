@@ -1,6 +1,6 @@
 """The list of unmerged changes, as a member stores it and sends it to the others.
 
-Members of 0.4.0 read and write the same structures without the newer fields, so each of those has a default.
+A stored list may lack the newer fields, so each of those has a default.
 """
 
 from collections.abc import Iterable
@@ -126,7 +126,7 @@ class UnmergedList(msgspec.Struct, frozen=True):
     changes: list[KeptChange] = []
     versions: dict[Key, KeptConfig] = {}
     is_complete: bool = True
-    """Whether it has no ``gaps``. Version 0.4.0 reads this."""
+    """Whether it has no ``gaps``."""
     values: dict[Key, KeptValue] = {}
     gaps: tuple[str, ...] = (RELEASED,)
     """Why changes may be missing. Each text continues a sentence that begins with the member."""

@@ -59,7 +59,7 @@ class Part(msgspec.Struct, frozen=True):
     backup: str = ""
     value: KeptValue | None = None
     gaps: tuple[str, ...] | None = None
-    """None: the member runs 0.4.0."""
+    """None: the question was for one version."""
     damaged: str = ""
     settled: list[Report] = []
 

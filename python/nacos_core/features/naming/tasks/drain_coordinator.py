@@ -151,7 +151,7 @@ class Drain:
             if node_id in answers.by_id:
                 continue
             if not answers.is_silent(node_id):
-                self._missing[address] = "has an older version"
+                self._missing[address] = "cannot answer"
             elif context.cluster.is_vacated(node_id):
                 self._vacated.append(address)
             else:

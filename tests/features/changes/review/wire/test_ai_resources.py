@@ -265,7 +265,7 @@ def test_agent_repeats_its_card_and_registers_endpoints_without_a_review(team: T
             return repr(connection.call("ReleaseAgentCardRequest", sent, login | headers))
 
         assert "namespace prod is protected" in release("1.0.0")
-        assert "request 1 waits" in release("1.0.0", **{"nacos-review": "review=open&changeMessage=why"})
+        assert " waits for a second person" in release("1.0.0", **{"nacos-review": "review=open&changeMessage=why"})
         assert team.bob.approve(1).status == 200
         assert "'resultCode': 200" in release("1.0.0")
         endpoint = {"type": "registerEndpoint", "endpoint": {"address": "127.0.0.1", "port": 2, "version": "1.0.0"}}

@@ -213,13 +213,12 @@ class ReviewGate:
 
     def _build_answer(self, id: int, stage: str, meetings: list[Meeting], warnings: list[str]) -> Submitted:
         change_id = self._context.state[ChangeStore].find_id(f"request-{id}")
-        # Scripts of earlier versions read the number of a request from the start of the text.
         if stage == "draft":
-            news = f"request {id} is a draft; `nacos-core changes submit {change_id}` asks for its review"
+            news = f"{change_id} is a draft; `nacos-core changes submit {change_id}` asks for its review"
         elif stage == "scheduled":
             news = f"{change_id} is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
         else:
-            news = f"request {id} waits for a second person: nacos-core changes show {change_id}"
+            news = f"{change_id} waits for a second person: `nacos-core changes show {change_id}`"
         saved, warnings = self._reviews.get(id), shorten([*list_warnings(meetings), *warnings])
         notes = "".join(f" ({text})" for text in (*_describe_time(saved.at_ms if saved else 0, meetings), *warnings))
         return Submitted(id, stage, change_id, news + notes, warnings, meetings)

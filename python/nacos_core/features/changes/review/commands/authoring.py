@@ -139,8 +139,7 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         if self.renews:
             if not all(isinstance(each, ConfigEdit) for each in commands):
                 name = state[Reviews].show_id(old.id)
-                id = name if rules_of(state).knows_bases else old.id
-                text = f"repeat its operation with the option --request {id}, or the parameter reviewId"
+                text = f"repeat its operation with the option --request {name}, or the parameter reviewId"
                 raise CommandRefused(f"{name} was computed from the old state: {text}")
             commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
             check_renewal(state, _with_time(old, self), edits)

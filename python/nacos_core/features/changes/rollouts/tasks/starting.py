@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from nacos_core.common.names import Key
-from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT, RolloutPlan
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import NothingChanges
@@ -35,7 +35,7 @@ async def start_planned(context: Context, writes: Sequence[Write]) -> None:
             assert write.request is not None, "only requests pass this stage"
             is_later = bool(read_terms(write.request).get("reviewAt"))
             if not is_later and (forecast := await context.writes.foresee(apply, write.request)).is_unchanged:
-                why = f"{NOTHING_TO_ROLL_OUT}: everything is as this change would leave it"
+                why = "there is nothing to roll out: everything is as this change would leave it"
                 raise NothingChanges(". ".join((why, *forecast.warnings)))
             if wants_review(write.request) and not is_later:
                 command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal

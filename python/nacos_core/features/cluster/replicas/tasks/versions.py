@@ -80,7 +80,7 @@ class Versions:
 
     def _add_entry(self, write: Write) -> None:
         command = write.command if write.label is None else write.label(write.command)
-        if write.guard is not None:  # outermost, so that older members lack only the guard
+        if write.guard is not None:
             command = write.guard(command)
         write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
 
