@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 from nacos_core.cli.catalog import COMPLETION_VARIABLE, TOOLS
 from nacos_core.cli.shared.exit_codes import INTERRUPTED
 from nacos_core.cli.shared.spellings import put_command_first
+from nacos_core.common.addresses import add_brackets
 from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import log_to_stderr
 from nacos_core.system.output import output_of
@@ -205,7 +206,7 @@ def _announce(node: Node) -> None:
     from nacos_core.features.console.api.pages import is_built
     from nacos_core.settings import changed_options
 
-    host = f"[{node.host}]" if ":" in node.host else node.host
+    host = add_brackets(node.host)
     scheme = "http" if node.settings.tls_cert is None else "https"
     place = f":{node.http_port}{node.settings.context_path}"
     http, grpc, data = f"{scheme}://{host}{place}", f"{host}:{node.grpc_port}", str(node.data.resolve())

@@ -4,11 +4,11 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.cli.accounts.logins import name_client
 from nacos_core.cli.changes.rows import HEADS, build_row
-from nacos_core.cli.naming.addresses import format_address
 from nacos_core.cli.shared.commands import command
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import connected, namespace_option
 from nacos_core.client.administration.notes import count_of, format_time
+from nacos_core.common.addresses import join_address
 from nacos_core.common.names import DEFAULT_GROUP
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
         return
     out.heading("Persistent instances whose health is not checked", "red")
     rows = [
-        (_name(it.group, it.service), it.namespace, format_address(it.ip, it.port), it.reason)
+        (_name(it.group, it.service), it.namespace, join_address(it.ip, it.port), it.reason)
         for it in instances[:_SHOWN_COUNT]
     ]
     out.table(("SERVICE", "NAMESPACE", "ADDRESS", "WHY"), rows)

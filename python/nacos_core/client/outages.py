@@ -6,6 +6,7 @@ from typing import Final
 
 from nacos_core import limits
 from nacos_core.client.errors import AccessDenied
+from nacos_core.common.back_off import lengthen
 from nacos_core.system.clock import monotonic_seconds
 
 CLIENT_RETRY_SECONDS_MAX: Final = 10.0
@@ -101,4 +102,4 @@ class Outages:
 
 def lengthen_pause(seconds: float) -> float:
     """Return the pause after another failure. ``seconds`` is the previous one, or 0."""
-    return min(2 * seconds, CLIENT_RETRY_SECONDS_MAX) or limits.CLIENT_RETRY_SECONDS
+    return lengthen(seconds, first=limits.CLIENT_RETRY_SECONDS, most=CLIENT_RETRY_SECONDS_MAX)

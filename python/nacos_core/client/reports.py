@@ -11,6 +11,7 @@ from anyio.abc import TaskGroup
 from nacos_core import limits
 from nacos_core.client.errors import ClientError
 from nacos_core.client.session import Connected, GrpcResponse, Session
+from nacos_core.common.back_off import lengthen
 from nacos_core.domain.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY
 
 if TYPE_CHECKING:
@@ -89,14 +90,12 @@ class Reporter:
             await self._send()
 
     async def _run(self) -> None:
-        pause_seconds = limits.CLIENT_RETRY_SECONDS
         while True:
             await self._has_work.wait()
-            self._has_work = anyio.Event()
+            self._has_work, pause_seconds = anyio.Event(), 0.0
             while not await self._send():
+                pause_seconds = lengthen(pause_seconds, first=limits.CLIENT_RETRY_SECONDS, most=_RETRY_SECONDS_MAX)
                 await anyio.sleep(pause_seconds)
-                pause_seconds = min(2 * pause_seconds, _RETRY_SECONDS_MAX)
-            pause_seconds = limits.CLIENT_RETRY_SECONDS
 
     async def _run_reconnects(self) -> None:
         number = self._session.connection_number

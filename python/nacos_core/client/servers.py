@@ -7,6 +7,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from nacos_core import limits
+from nacos_core.common.addresses import join_address
 from nacos_core.errors import SettingsError
 
 DEFAULT_PORT = 8848
@@ -34,8 +35,7 @@ class ServerAddress:
     @property
     def origin(self) -> str:
         """Return scheme, host and port."""
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{'https' if self.is_secure else 'http'}://{host}:{self.http_port}"
+        return f"{'https' if self.is_secure else 'http'}://{join_address(self.host, self.http_port)}"
 
     @property
     def url(self) -> str:

@@ -20,6 +20,7 @@ from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
+from nacos_core.common.back_off import lengthen
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
 from nacos_core.errors import MemberWasPaused, OutcomeUnknown
@@ -190,7 +191,7 @@ class Session:
 
     async def run(self) -> None:
         """Connect and reconnect, forever."""
-        pause_seconds = CLIENT_BACK_OFF_SECONDS
+        pause_seconds = 0.0
         async with anyio.create_task_group() as tasks:
             while True:
                 server = self.servers[self._next]
@@ -201,7 +202,7 @@ class Session:
                     connected = await self._stay(connected, tasks)
                     redirect = self._index_of(connected.connection.redirect)
                     self._failures.clear()
-                    pause_seconds = CLIENT_BACK_OFF_SECONDS
+                    pause_seconds = 0.0
                 except ClientError as error:
                     _logger.log(logging.DEBUG if self.outages.reason else logging.INFO, "%s: %s", server, error)
                     self._failures[server] = error
@@ -214,8 +215,8 @@ class Session:
                 if self._current is None:
                     self.outages.lose_connection(self._explain_failed_round())
                 self._notify_change()
+                pause_seconds = lengthen(pause_seconds, first=CLIENT_BACK_OFF_SECONDS, most=CLIENT_BACK_OFF_SECONDS_MAX)
                 await self._pause(pause_seconds)
-                pause_seconds = min(2 * pause_seconds, CLIENT_BACK_OFF_SECONDS_MAX)
                 self._failures.clear()
 
     async def connected_after(self, number: int) -> int:
@@ -404,7 +405,7 @@ class Session:
             await connected.connection.must_leave.wait()
             if not connected.connection.take_warning():
                 return connected
-            pause_seconds = _SEARCH_PAUSE_SECONDS
+            pause_seconds = 0.0
             while not connected.connection.must_leave.is_set():
                 if await self._is_current(connected):
                     self.outages.regain_server()
@@ -415,9 +416,9 @@ class Session:
                 if not connected.connection.must_leave.is_set():
                     reason = f"{connected.server} is out of date, and no other member is current"
                     self.outages.lose_member(Unreachable(reason))
+                pause_seconds = lengthen(pause_seconds, first=_SEARCH_PAUSE_SECONDS, most=_SEARCH_PAUSE_SECONDS_MAX)
                 with anyio.move_on_after(pause_seconds * self._rng.uniform(0.5, 1.0)):
                     await connected.connection.must_leave.wait()
-                pause_seconds = min(2 * pause_seconds, _SEARCH_PAUSE_SECONDS_MAX)
 
     async def _move_to_current_member(self, old: Connected, tasks: TaskGroup) -> Connected | None:
         """Try each server once, and the present one last: a load balancer may lead to another member this time."""

@@ -20,6 +20,7 @@ from typing import Any, Final
 
 import msgspec
 
+from nacos_core.common.addresses import join_address, split_address
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE, read_flag
 from nacos_core.common.suggestions import guess_of
@@ -77,7 +78,7 @@ def place_of(instance: Instance) -> tuple[str, int, str]:
 
 def address_of(instance: Instance) -> str:
     """Return ``IP:PORT``."""
-    return f"[{instance.ip}]:{instance.port}" if ":" in instance.ip else f"{instance.ip}:{instance.port}"
+    return join_address(instance.ip, instance.port)
 
 
 def read_dict(source: Mapping[str, Any]) -> Seeds:
@@ -237,10 +238,9 @@ def _read_instances(key: Key, items: Iterable[object]) -> tuple[Instance, ...]:
 
 def _read_instance(item: object) -> Instance:
     if isinstance(item, str):
-        ip, _, port = item.strip().rpartition(":")
-        if not ip or not port.isdecimal():
+        if (found := split_address(item.strip())) is None:
             raise InvalidParameter(f"{item!r} is not IP:PORT")
-        item = {"ip": ip.removeprefix("[").removesuffix("]"), "port": port}
+        item = {"ip": found[0], "port": found[1]}
     if not isinstance(item, Mapping):
         raise InvalidParameter(f"an instance must be IP:PORT or a map with ip and port, got {item!r}")
     check_names(item, tuple(_INSTANCE_FIELDS))

@@ -20,6 +20,7 @@ import msgspec
 import trio
 
 from nacos_core.cli.backup.in_place import describe_old, write_folder
+from nacos_core.common.back_off import lengthen
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.container.members import is_standby
@@ -237,7 +238,7 @@ class Pod:
             if _reaches_all(node):
                 pause_seconds = LOOKUP_SECONDS_MIN
                 continue
-            pause_seconds = min(1.2 * pause_seconds, LOOKUP_SECONDS_MAX)
+            pause_seconds = lengthen(pause_seconds, first=LOOKUP_SECONDS_MIN, most=LOOKUP_SECONDS_MAX, factor=1.2)
             try:
                 pods = await trio.to_thread.run_sync(
                     load_pod_addresses, self._namespace, self._service, abandon_on_cancel=True

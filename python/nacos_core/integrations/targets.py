@@ -7,6 +7,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from nacos_core.client import Instance
+from nacos_core.common.addresses import join_address, strip_brackets
 
 SECURE_KEY: Final = "secure"
 """The key in the metadata with which Spring Cloud Alibaba marks instances that use TLS."""
@@ -38,8 +39,7 @@ class Target:
     @property
     def authority(self) -> str:
         """Return the address as it stands in a URL."""
-        host, port = self.address
-        return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        return join_address(*self.address)
 
     @property
     def is_addressed(self) -> bool:
@@ -77,7 +77,7 @@ def list_targets(instance: Instance, scheme: str, host: str) -> list[Target]:
 
 def address_of(instance: Instance) -> Address:
     """Return host and port of an instance."""
-    return instance.ip.strip("[]"), instance.port  # Spring registers IPv6 addresses in brackets
+    return strip_brackets(instance.ip), instance.port
 
 
 def is_ip(host: str) -> bool:

@@ -6,6 +6,7 @@ from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, Final, Unpack
 
 import nacos_core
+from nacos_core.common.addresses import add_brackets
 from nacos_core.common.own_servers import ClientOptions, OwnServers
 from nacos_core.settings import Settings
 
@@ -15,7 +16,7 @@ _LOOPBACK: Final = {"0.0.0.0": "127.0.0.1", "::": "::1"}
 def describe_own(settings: Settings, ports: Iterable[int | None], generated_password: str | None) -> OwnServers:
     """Return how a client reaches the nodes with these ports."""
     host = _LOOPBACK.get(settings.hosts[0], settings.hosts[0])
-    origin = f"{'https' if settings.tls_cert else 'http'}://{f'[{host}]' if ':' in host else host}"
+    origin = f"{'https' if settings.tls_cert else 'http'}://{add_brackets(host)}"
     password = (settings.admin_password or generated_password) if settings.auth else None
     return OwnServers([f"{origin}:{port}" for port in ports if port], settings.tls_cert, password)
 

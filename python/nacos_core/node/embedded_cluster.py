@@ -10,6 +10,7 @@ from typing import Final, Protocol, TypeAlias
 import trio
 
 from nacos_core import limits
+from nacos_core.common.addresses import join_address
 from nacos_core.common.own_servers import OwnServers
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.node.clients import WithClient, describe_own
@@ -76,7 +77,7 @@ class EmbeddedCluster(Visited, WithClient):
     @property
     def addresses(self) -> list[str]:
         """Return the address of each node as ``host:port``, whether it is running or not."""
-        return [f"{settings.host}:{settings.port}" for settings in self._settings]
+        return [join_address(settings.host, str(settings.port)) for settings in self._settings]
 
     @awaited
     async def leader(self, timeout_seconds: float = 10) -> Node:

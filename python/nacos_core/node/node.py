@@ -12,6 +12,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core._core import LogFull
+from nacos_core.common.addresses import join_address
 from nacos_core.common.own_servers import EMBEDDED_NODES, OwnServers
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.replica import Replica
@@ -134,7 +135,7 @@ class Node(NodeParts, Visited, WithClient):
     @property
     def address(self) -> str:
         """Return the address for clients: ``host:port``."""
-        return f"{self.host}:{self.http_port}"
+        return join_address(self.host, str(self.http_port))
 
     @property
     def standing(self) -> MemberHealth:

@@ -4,17 +4,16 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.addresses import join_address
 from nacos_core.common.names import Key
 from nacos_core.results.conversions import OptionalTime, Time
 
 Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
 
 
-def join_address(ip: str, port: int) -> str:
+def describe_address(ip: str, port: int) -> str:
     """Return ``IP:PORT``, or only the address if the port is unknown."""
-    if not port:
-        return ip
-    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+    return join_address(ip, port) if port else ip
 
 
 _REASONS: Final = {
@@ -56,7 +55,7 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
     @property
     def address(self) -> str:
         """The address of the instance."""
-        return join_address(self.ip, self.port)
+        return describe_address(self.ip, self.port)
 
     def explain(self) -> str:
         """Return the reason in words."""

@@ -8,6 +8,8 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Final, Literal, TypeAlias
 
+from nacos_core.common.addresses import strip_brackets
+from nacos_core.common.durations import read_duration
 from nacos_core.common.strictness import Strictness
 from nacos_core.system.networks import parse_networks
 
@@ -21,14 +23,9 @@ LOG_FORMATS: Final = ("text", "json")
 PORT_MAX: Final = 64_535
 """The gRPC port is the HTTP port + 1000 and must be valid, too."""
 _ORIGIN: Final = re.compile(r"https?://[^/\s]+")
-_UNITS: Final = {
-    "s": timedelta(seconds=1),
-    "m": timedelta(minutes=1),
-    "h": timedelta(hours=1),
-    "d": timedelta(days=1),
-}
 _NAME_COMPONENT: Final = re.compile(r"\s*(cn|ou|dc|o|c|l|st|uid)=[^=]*", re.IGNORECASE)
 """A part of a distinguished name (RFC 4514)."""
+_INTERVAL_SECONDS_MAX: Final = 999_999 * 86_400
 
 
 def parse_text(value: object) -> str:
@@ -38,7 +35,7 @@ def parse_text(value: object) -> str:
 
 
 def parse_hosts(value: object) -> str:
-    hosts = [host.strip().removeprefix("[").removesuffix("]") for host in _items(value)]
+    hosts = [strip_brackets(host.strip()) for host in _items(value)]
     if not all(hosts):
         raise ValueError("must be one or more addresses, separated by commas")
     return ",".join(dict.fromkeys(hosts))
@@ -172,10 +169,10 @@ def parse_site(value: object) -> str:
 
 
 def parse_interval(value: object) -> timedelta:
-    found = re.fullmatch(r"(\d{1,6})([smhd])", value) if isinstance(value, str) else None
-    if found is None or int(found[1]) == 0:
+    seconds = read_duration(value) if isinstance(value, str) else None
+    if seconds is None or not 1 <= seconds <= _INTERVAL_SECONDS_MAX:
         raise ValueError("must be a number of seconds, minutes, hours or days, such as 30m, 1h or 1d")
-    return int(found[1]) * _UNITS[found[2]]
+    return timedelta(seconds=seconds)
 
 
 class OneOf:

@@ -13,6 +13,7 @@ from typing import Any, Final, Protocol
 import trio
 
 from nacos_core._core import LogCorrupt, LogFailed
+from nacos_core.common.back_off import lengthen
 from nacos_core.errors import ApplyFailed, StoreDamaged
 
 RESTART_MIN_SECONDS: Final = 0.1
@@ -91,15 +92,15 @@ class Supervisor:
         self, name: str, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
     ) -> None:
         """Run a task until it returns. After an error, restart it after a delay that grows with consecutive errors."""
-        pause_seconds = RESTART_MIN_SECONDS
+        pause_seconds = 0.0
         while True:
             started_at = trio.current_time()
             if await self._has_ended(name, work, *arguments):
                 return
             if trio.current_time() - started_at > RESTART_FORGOTTEN_SECONDS:
-                pause_seconds = RESTART_MIN_SECONDS
+                pause_seconds = 0.0
+            pause_seconds = lengthen(pause_seconds, first=RESTART_MIN_SECONDS, most=RESTART_MAX_SECONDS)
             await trio.sleep(pause_seconds)
-            pause_seconds = min(2 * pause_seconds, RESTART_MAX_SECONDS)
 
     def tasks(self, nursery: trio.Nursery, name: str, *, restarts: bool = False) -> Starter:
         """Return a starter of tasks in ``nursery`` whose errors do not end it. ``restarts``: see ``keep_running``."""

@@ -15,6 +15,7 @@ import msgspec
 import trio
 
 from nacos_core import _core
+from nacos_core.common.addresses import host_of
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.context import Context
@@ -202,6 +203,5 @@ def _read(request: HttpRequest) -> Given:
 
 def _is_this_machine(host: str) -> bool:
     """Return whether a browser cannot have found this server under a name of another site (DNS rebinding)."""
-    name = host.rpartition(":")[0] if host.rpartition(":")[2].isdecimal() else host
-    name = name.removeprefix("[").removesuffix("]")
+    name = host_of(host)
     return name == "localhost" or is_loopback(name)

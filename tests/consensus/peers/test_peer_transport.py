@@ -11,7 +11,7 @@ import trio.testing
 from trio.testing import MockClock
 
 from nacos_core.consensus.peers.addresses import PeerAddress
-from nacos_core.consensus.peers.back_off import PEER_BACK_OFF_SECONDS_MAX
+from nacos_core.consensus.peers.dialler import PEER_BACK_OFF_SECONDS_MAX
 from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
 from nacos_core.consensus.peers.handshake import SECRET_DIFFERS
 from nacos_core.errors import (

@@ -9,7 +9,7 @@ from urllib.parse import quote, unquote
 import jinja2
 
 from nacos_core import Instance
-from nacos_core.cli.naming.addresses import format_address
+from nacos_core.common.addresses import join_address, strip_brackets
 
 _HOST: Final = re.compile(r"\w[\w.-]{0,252}", re.ASCII)
 
@@ -59,16 +59,16 @@ def has_address(instance: Instance) -> bool:
     """Return whether an instance has a plain address or host name, and a port."""
     with suppress(ValueError):
         return instance.port > 0 and bool(
-            _HOST.fullmatch(instance.ip) or not ipaddress.IPv6Address(instance.ip.strip("[]")).scope_id
+            _HOST.fullmatch(instance.ip) or not ipaddress.IPv6Address(strip_brackets(instance.ip)).scope_id
         )
     return False
 
 
 def to_backend(it: Instance) -> Backend:
     """Return an instance with encoded texts."""
-    ip, weight = it.ip.strip("[]"), int(it.weight) if it.weight % 1 == 0 else it.weight
+    ip, weight = strip_brackets(it.ip), int(it.weight) if it.weight % 1 == 0 else it.weight
     metadata = {_encode(name): _encode(text or "") for name, text in sorted(it.metadata.items())}
-    return Backend(ip, it.port, format_address(ip, it.port), weight, _encode(it.cluster), _Metadata(metadata))
+    return Backend(ip, it.port, join_address(ip, it.port), weight, _encode(it.cluster), _Metadata(metadata))
 
 
 def _encode(text: str) -> str:

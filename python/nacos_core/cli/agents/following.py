@@ -14,6 +14,7 @@ from nacos_core.cli.agents.guarded_file import GuardedFile, Rejected
 from nacos_core.cli.agents.sources import Content, Source
 from nacos_core.cli.shared.printer import Printer
 from nacos_core.client.opening import open_tasks
+from nacos_core.common.back_off import lengthen
 from nacos_core.errors import NacosCoreError
 
 RETRY_SECONDS: Final = 5.0
@@ -31,7 +32,7 @@ class Follower:
         self._changed = anyio.Event()
         self._reporter = FileReporter(client, file.given_path, source)
         self._problem = ""
-        self._pause_seconds = RETRY_SECONDS
+        self._pause_seconds = 0.0
 
     async def run(self, settle_seconds: float | None) -> None:
         """Follow the source for ever. With None, write the file once, and raise any failure."""
@@ -45,7 +46,7 @@ class Follower:
                 self._changed = anyio.Event()
                 with anyio.move_on_after(await self._try_update(is_news=is_first or bool(self._problem))):
                     await self._changed.wait()
-                    self._pause_seconds = RETRY_SECONDS
+                    self._pause_seconds = 0.0
                 await anyio.sleep(settle_seconds)
                 is_first = False
 
@@ -87,8 +88,8 @@ class Follower:
             self._problem = str(error)
             if not isinstance(error, Rejected):
                 return RETRY_SECONDS
-            seconds, self._pause_seconds = self._pause_seconds, min(2 * self._pause_seconds, _RETRY_SECONDS_MAX)
-            return seconds
+            self._pause_seconds = lengthen(self._pause_seconds, first=RETRY_SECONDS, most=_RETRY_SECONDS_MAX)
+            return self._pause_seconds
         await self._reporter.confirm(content.addresses)
         self._problem = ""
         return math.inf

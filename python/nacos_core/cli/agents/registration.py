@@ -9,10 +9,10 @@ from typing import Final
 import anyio
 
 from nacos_core import Client, DrainUnconfirmed
-from nacos_core.cli.naming.addresses import format_address
 from nacos_core.cli.shared.printer import Printer
 from nacos_core.cli.shared.remote import ServerOptions
 from nacos_core.client.servers import parse_servers
+from nacos_core.common.addresses import join_address
 from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
@@ -90,7 +90,7 @@ class Registration:
                 timeout_seconds=min(self.server.timeout, WAIT_SECONDS_MAX),
                 cache_seconds=self.cache_seconds,
             )
-            self.out.note(f"drained {format_address(ip, self.port)} of {self.service}")
+            self.out.note(f"drained {join_address(ip, self.port)} of {self.service}")
         except DrainUnconfirmed as error:
             self.out.note(f"callers of {self.service} may still use this process:", *error.report.problems)
         except NacosCoreError as error:
@@ -129,7 +129,7 @@ class Registration:
             self._registered = None
             self.out.note(f"cannot register in {self.service} yet: {error}")
             return False
-        self.out.note(f"registered {format_address(ip, self.port)} in {self.service}")
+        self.out.note(f"registered {join_address(ip, self.port)} in {self.service}")
         return True
 
     async def _deregister(self, ip: str) -> None:

@@ -7,6 +7,7 @@ import click
 
 from nacos_core.cli.shared.commands import argument
 from nacos_core.cli.shared.remote import live_names
+from nacos_core.common.addresses import split_address
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 
@@ -19,13 +20,6 @@ service_argument: Final = partial(argument, "service", shell_complete=_SERVICES)
 
 def parse_address(text: str) -> tuple[str, int]:
     """Split ``IP:PORT``. An IPv6 address may stand in brackets."""
-    ip, _, port = text.rpartition(":")
-    ip = ip.removeprefix("[").removesuffix("]")
-    if not ip or not port.isdecimal() or not 0 <= int(port) <= 65535:
+    if (found := split_address(text)) is None:
         raise SettingsError(f"{text!r} is not IP:PORT")
-    return ip, int(port)
-
-
-def format_address(ip: str, port: int) -> str:
-    """Return ``IP:PORT``, with an IPv6 address in brackets."""
-    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+    return found

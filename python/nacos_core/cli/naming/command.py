@@ -9,7 +9,7 @@ import msgspec
 
 import nacos_core
 from nacos_core.cli.naming import past
-from nacos_core.cli.naming.addresses import format_address, parse_address, service_argument
+from nacos_core.cli.naming.addresses import parse_address, service_argument
 from nacos_core.cli.naming.drain import drain
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, check_choice, combine, flag, option
@@ -17,6 +17,7 @@ from nacos_core.cli.shared.questions import confirm_namespace
 from nacos_core.cli.shared.remote import explain_missing_namespace, in_group, require_namespace
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.errors import ClientError
+from nacos_core.common.addresses import join_address
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient, Instance, Service
@@ -241,4 +242,4 @@ def _warn_if_stale(out: Printer, service: Service) -> None:
 def _row(instance: Instance) -> tuple[str, ...]:
     metadata = ",".join(f"{name}={value}" for name, value in sorted(instance.metadata.items()))
     is_healthy = "yes" if instance.healthy else "no"
-    return format_address(instance.ip, instance.port), instance.cluster, f"{instance.weight:g}", is_healthy, metadata
+    return join_address(instance.ip, instance.port), instance.cluster, f"{instance.weight:g}", is_healthy, metadata

@@ -3,13 +3,14 @@
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core.cli.naming.addresses import format_address, parse_address, service_argument
+from nacos_core.cli.naming.addresses import parse_address, service_argument
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, command, flag, option
 from nacos_core.cli.shared.exit_codes import DONE, UNKNOWN
 from nacos_core.cli.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.cli.shared.remote import connected, namespace_option
 from nacos_core.cli.shared.target import quote
+from nacos_core.common.addresses import join_address
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 
@@ -58,7 +59,7 @@ def drain(
     if should_ask(out, yes):
         _confirm_if_last(out, client, ip, port, only)
     try:
-        with out.noting_interrupt(lambda: _describe_unwatched(format_address(ip, port), **only)):
+        with out.noting_interrupt(lambda: _describe_unwatched(join_address(ip, port), **only)):
             report = client.naming.drain(ip, port, timeout_seconds=timeout, cache_seconds=caches, **only)
         out.result(report, report.detail, "callers that poll without a subscription cannot be seen")
     except nacos_core.DrainUnconfirmed as error:
@@ -71,7 +72,7 @@ def drain(
 
 
 def _confirm_if_last(out: Printer, client: BlockingClient, ip: str, port: int, only: dict[str, Any]) -> None:
-    address = format_address(ip, port)
+    address = join_address(ip, port)
     try:
         services = ["/".join(each) for each in client.naming.served_only_by(ip, port, **only)]
     except nacos_core.ServerRefused as error:
@@ -96,7 +97,7 @@ def _describe_unwatched(address: str, namespace: str | None, group: str | None, 
 
 
 def _locate(subscriber: WaitingSubscriber) -> str:
-    return format_address(subscriber.ip, subscriber.port) if subscriber.port else subscriber.ip  # a file has no port
+    return join_address(subscriber.ip, subscriber.port) if subscriber.port else subscriber.ip  # a file has no port
 
 
 def _name(subscriber: WaitingSubscriber) -> str:

@@ -9,11 +9,11 @@ from typing import Final
 
 import click
 
+from nacos_core.common.durations import SECONDS_OF, read_duration
+
 PATH: Final = click.Path(readable=False, path_type=Path)
 FILE_NAME: Final = click.Path(readable=False)
 PAST_HELP: Final = "an age such as 30m, 1h or 7d, or 2027-03-01T02:00+08:00"
-_UNITS: Final = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
-_PART: Final = re.compile(r"([0-9]{1,12}(?:\.[0-9]{1,6})?)(ms|min|[smhdw])")
 
 
 def number(lowest: float, highest: float) -> Callable[[str], float]:
@@ -31,22 +31,15 @@ def number(lowest: float, highest: float) -> Callable[[str], float]:
     return parse
 
 
-def _read_units(text: str) -> float | None:
-    """Return the seconds of a text such as 500ms or 1h30m."""
-    if not text or _PART.sub("", text):
-        return None
-    return round(sum(float(amount) * _UNITS[unit] for amount, unit in _PART.findall(text)), 6)
-
-
 def seconds(lowest: float, highest: float = 86_400, *, unit: str = "s") -> Callable[[str], float]:
     """Return a parser for a time such as 90, 90s or 1m30s. The limits, a bare number and the result have ``unit``."""
 
     def parse(text: str) -> float:
-        found = _read_units(str(text))
+        found = read_duration(str(text))
         try:
-            return number(lowest, highest)(text if found is None else str(found / _UNITS[unit]))
+            return number(lowest, highest)(text if found is None else str(found / SECONDS_OF[unit]))
         except click.BadParameter:
-            days = highest * _UNITS[unit] / _UNITS["d"]
+            days = highest * SECONDS_OF[unit] / SECONDS_OF["d"]
             limit = f"{highest:.10g}" + (f" ({days:.10g} days)" if days > 1 else "")
             raise click.BadParameter(
                 f"{text!r} is not a number from {lowest:g} to {limit}, or such a time as 30{unit}"
@@ -57,7 +50,7 @@ def seconds(lowest: float, highest: float = 86_400, *, unit: str = "s") -> Calla
 
 def duration(text: str) -> int:
     """Read a time such as 90, 90s or 10m in whole seconds."""
-    found = _read_units(f"{text}s" if text.isdecimal() else text)
+    found = read_duration(f"{text}s" if text.isdecimal() else text)
     if found is None or found % 1:
         raise click.BadParameter(f"{text!r} is no time such as 90, 90s, 10m or 1h")
     return int(found)
@@ -77,7 +70,7 @@ def past_moment(text: str) -> datetime:
     """Read an age or a time."""
     from nacos_core.system.clock import system_wall_clock
 
-    if (age := _read_units(text)) is not None:
+    if (age := read_duration(text)) is not None:
         return datetime.fromtimestamp(max(0, system_wall_clock() / 1000 - age), UTC)
     try:
         return moment(text)

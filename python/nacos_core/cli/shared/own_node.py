@@ -6,6 +6,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Self
 
+from nacos_core.common.addresses import join_address
+
 ADDRESS_FILE: Final = "address.json"
 """A container writes it into its data folder: ``docker exec`` sees neither its arguments nor translated settings."""
 _ALL_ADDRESSES: Final = ("", "0.0.0.0", "::")
@@ -35,8 +37,7 @@ class OwnNode(NamedTuple):
     @property
     def url(self) -> str:
         """Return the address for ``--server``. The path /nacos works with every context path."""
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{'https' if self.tls_cert else 'http'}://{host}:{self.port}"
+        return f"{'https' if self.tls_cert else 'http'}://{join_address(self.host, self.port)}"
 
     def save(self, data: Path) -> None:
         """Write the file for commands. Without it, as on a full disk, commands follow the variables."""

@@ -7,7 +7,6 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
-from unicodedata import combining, east_asian_width
 
 import msgspec
 
@@ -242,4 +241,6 @@ class Printer:
 def _width_of(text: str) -> int:
     if text.isascii():
         return len(text)
-    return sum(2 if east_asian_width(each) in "WF" else 1 for each in text if not combining(each))
+    from rich.cells import cell_len
+
+    return cell_len(text)

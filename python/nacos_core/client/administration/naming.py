@@ -12,6 +12,7 @@ from nacos_core.client.administration.terms import Change, submittable
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
 from nacos_core.client.spelling import option
+from nacos_core.common.addresses import join_address
 from nacos_core.common.items import Items, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
@@ -218,7 +219,7 @@ class Services(NamingClient):
 
     async def _find_services_at(self, ip: str, port: int, namespace: str | None) -> Sequence[Key]:
         below = "" if namespace is None else f"/namespaceId/{quote(namespace_of(namespace), safe='')}"
-        address = f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+        address = join_address(ip, port)
         found = await self._session.remote.get(f"/nacos/prometheus{below}", list[_Target])
         return sorted({each.service for each in found if address in each.targets})
 

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING
 import trio
 
 from nacos_core import limits
+from nacos_core.common.addresses import host_of
 from nacos_core.consensus.membership import member_list
 from nacos_core.consensus.membership.requests import Introduce, Introduction
-from nacos_core.consensus.peers.address_book import host_of, plain_ip
+from nacos_core.consensus.peers.address_book import plain_ip
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
 from nacos_core.consensus.raft.configuration import Configuration, Member

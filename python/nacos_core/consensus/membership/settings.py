@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.consensus.peers.addresses import Member, find_self, is_loopback_host, join, parse_member, parse_members
+from nacos_core.common.addresses import join_address
+from nacos_core.consensus.peers.addresses import Member, find_self, is_loopback_host, parse_member, parse_members
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import SettingsError, StartError
@@ -129,7 +130,7 @@ def check_single_node_log(configuration: Configuration | None, data: object) -> 
 def _own(settings: Settings) -> Member:
     if settings.port == 0:
         raise SettingsError("--port 0 selects a random port that the other members cannot know: give --port a number")
-    named = settings.advertise or join(settings.hosts[0], settings.port or 0)
+    named = settings.advertise or join_address(settings.hosts[0], settings.port or 0)
     member = parse_member(named)
     if settings.peer_port is None or "@" in named:
         return member

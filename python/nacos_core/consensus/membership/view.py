@@ -7,6 +7,7 @@ import msgspec
 import trio
 
 from nacos_core._core import Log
+from nacos_core.common.addresses import host_of, join_address
 from nacos_core.consensus.distro.driver import DistroDriver
 from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
 from nacos_core.consensus.raft.driver import RaftDriver
@@ -212,8 +213,7 @@ class ClusterView:
 
     def _id_of(self, name: str) -> str:
         for member in self.members():
-            host = member.address.rpartition(":")[0]
-            if name in (member.node_id, member.address, f"{host}:{member.peer_port}"):
+            if name in (member.node_id, member.address, join_address(host_of(member.address), member.peer_port)):
                 return member.node_id
         listed = ", ".join(f"{member.address} ({member.node_id})" for member in self.members())
         raise MembershipRefused(f"there is no member {name}: {listed}")

@@ -52,8 +52,3 @@ def plain_ip(text: str) -> str:
     if isinstance(ip, ipaddress.IPv6Address) and ip.ipv4_mapped is not None:
         ip = ip.ipv4_mapped
     return "" if ip.is_unspecified or ip.is_multicast else str(ip)
-
-
-def host_of(address: str) -> str:
-    """Return the host of ``host:port`` or ``[ipv6]:port``."""
-    return address.rpartition(":")[0].strip("[]")

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from nacos_core.common.addresses import join_address
 from nacos_core.errors import WrongAddress
 from nacos_core.limits import GRPC_PORT_OFFSET, PEER_PORT_OFFSET
 
@@ -24,7 +25,7 @@ class PeerAddress(NamedTuple):
     port: int
 
     def __str__(self) -> str:
-        return join(self.host, self.port)
+        return join_address(self.host, self.port)
 
 
 class Member(msgspec.Struct, frozen=True, order=True):
@@ -38,7 +39,7 @@ class Member(msgspec.Struct, frozen=True, order=True):
     @property
     def name(self) -> str:
         """``host:port``: the name of the member in messages and lists."""
-        return join(self.host, self.port)
+        return join_address(self.host, self.port)
 
     @property
     def peer_address(self) -> PeerAddress:
@@ -48,11 +49,6 @@ class Member(msgspec.Struct, frozen=True, order=True):
     def __str__(self) -> str:
         is_usual = self.peer_port == self.port + PEER_PORT_OFFSET
         return self.name if is_usual else f"{self.name}@{self.peer_port}"
-
-
-def join(host: str, port: int) -> str:
-    """Return ``host:port``, with brackets around an IPv6 address."""
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def parse_member(text: str) -> Member:
@@ -138,7 +134,7 @@ def find_self(
             f"{listed}"
         )
     else:
-        source, wanted = "--host and --port", parse_member(join(host, port or 0))
+        source, wanted = "--host and --port", parse_member(join_address(host, port or 0))
     found = [member for member in members if (member.host, member.port) == (wanted.host, wanted.port)]
     if len(found) != 1:
         raise WrongAddress(

@@ -10,8 +10,9 @@ import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.consensus.peers.address_book import AddressBook, host_of
-from nacos_core.consensus.peers.back_off import BackOff
+from nacos_core.common.addresses import host_of
+from nacos_core.common.back_off import lengthen
+from nacos_core.consensus.peers.address_book import AddressBook
 from nacos_core.consensus.peers.handshake import SECRET_REFUSALS, Handshake
 from nacos_core.consensus.peers.mismatches import Mismatches, SecretDiffers
 from nacos_core.consensus.peers.wire import Callbacks, Wire
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
+PEER_BACK_OFF_SECONDS_MIN: Final = 0.02
+PEER_BACK_OFF_SECONDS_MAX: Final = 1.0
 NAME_HEAD_START_SECONDS: Final = 0.2
 """How long only the name of a peer is tried. A former address often does not answer at all."""
 
@@ -235,7 +238,7 @@ class Link:
         self._dialling_since = 0.0
         self._dialler = dialler
         self._callbacks = callbacks
-        self._back_off = BackOff(rng)
+        self._rng, self._pause_seconds = rng, 0.0
         self._woken = trio.Event()
         self._last_warning = ""
 
@@ -264,7 +267,10 @@ class Link:
                 self._woken = trio.Event()
                 if (wire := await self._dial()) is not None:
                     await self._use(wire)
-                with trio.move_on_after(self._back_off.next_seconds()):
+                self._pause_seconds = lengthen(
+                    self._pause_seconds, first=PEER_BACK_OFF_SECONDS_MIN, most=PEER_BACK_OFF_SECONDS_MAX
+                )
+                with trio.move_on_after(self._pause_seconds * (1 + self._rng.random()) / 2):  # not in step with others
                     await self._woken.wait()
 
     async def _dial(self) -> Wire | None:
@@ -287,7 +293,7 @@ class Link:
             self._warn(f"{self.address} is node {wire.peer.node_id} and not node {self.node_id}")
             self._callbacks.on_mismatch(self.node_id, wire.peer)
             return
-        self._back_off.reset()
+        self._pause_seconds = 0.0
         self._last_warning = ""
         self.wire = wire
         reason = "closed by this node"

@@ -9,7 +9,8 @@ from typing import NamedTuple, Protocol
 
 import trio
 
-from nacos_core.consensus.peers.addresses import PeerAddress, is_loopback_host, join
+from nacos_core.common.addresses import join_address
+from nacos_core.consensus.peers.addresses import PeerAddress, is_loopback_host
 from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.errors import StartError
 from nacos_core.limits import LISTEN_BACKLOG_COUNT, PEER_UNACKNOWLEDGED_MS
@@ -92,7 +93,7 @@ class TcpNetwork:
         except OSError as error:
             for one in sockets:
                 one.close()
-            raise StartError(f"cannot listen on {join(host, port)} for peers: {error.strerror}") from None
+            raise StartError(f"cannot listen on {join_address(host, port)} for peers: {error.strerror}") from None
         return TcpListener(PeerAddress(address.host, port), sockets)
 
 
@@ -132,4 +133,4 @@ def _connection(stream: trio.SocketStream) -> Connection:
         stream.setsockopt(socket.IPPROTO_TCP, option, value)
     here, there = stream.socket.getsockname(), stream.socket.getpeername()
     is_local = is_loopback_host(here[0]) and is_loopback_host(there[0])
-    return Connection(TcpStream(stream), join(there[0], there[1]), is_local)
+    return Connection(TcpStream(stream), join_address(there[0], there[1]), is_local)

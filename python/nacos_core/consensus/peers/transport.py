@@ -14,7 +14,8 @@ import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.consensus.peers.address_book import AddressBook, host_of
+from nacos_core.common.addresses import host_of
+from nacos_core.consensus.peers.address_book import AddressBook
 from nacos_core.consensus.peers.addresses import PeerAddress, is_loopback_host
 from nacos_core.consensus.peers.dialler import Dialler, Link, run_handshake
 from nacos_core.consensus.peers.handshake import NONCE_BYTES, Handshake, Identity
@@ -349,7 +350,7 @@ class Peers:
 
     def _warn(self, connection: Connection, reason: str) -> None:
         # Any host can connect as often as it likes. Limit the log lines per host.
-        host = connection.remote.rpartition(":")[0]
+        host = host_of(connection.remote)
         now = trio.current_time()
         if self._warned_until.get((host, reason), now) > now:
             return

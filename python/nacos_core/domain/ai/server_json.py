@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from nacos_core.common.addresses import join_address, strip_brackets
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai import launchers
 from nacos_core.domain.ai.rules import Reason, Refused, spell_version
@@ -220,7 +221,7 @@ def _convert_remotes(server: Object, problems: list[str]) -> Converted | None:
         return None
     first = usable[0]
     host, _, port = first["endpointData"].rpartition(":")
-    address = {"address": host.strip("[]"), "port": port, "transportProtocol": first["protocol"]}
+    address = {"address": strip_brackets(host), "port": port, "transportProtocol": first["protocol"]}
     frontends = [each for each in usable if each["type"] == first["type"]]  # an endpoint does not tell its transport
     server |= dict.fromkeys(("protocol", "frontProtocol"), _PROTOCOLS[first["type"]])
     server["remoteServerConfig"] = {"exportPath": first["path"], "frontEndpointConfigList": frontends}
@@ -246,7 +247,7 @@ def _to_frontend(remote: Object, path: str) -> Object:
         "type": remote["type"],
         "protocol": parts.scheme,
         "endpointType": "DIRECT",
-        "endpointData": f"[{host}]:{port}" if ":" in host else f"{host}:{port}",
+        "endpointData": join_address(host, str(port)),
         "path": (parts.path or "/") + (parts.query and f"?{parts.query}"),
         "headers": [_fill_header(each) for each in remote.get("headers", ()) if each["name"]],
     }

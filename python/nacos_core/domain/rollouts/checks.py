@@ -6,6 +6,7 @@ from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
+from nacos_core.common.addresses import join_address
 from nacos_core.domain.urls import check_url, show_url
 from nacos_core.errors import InvalidParameter
 from nacos_core.results.rollouts import Kind
@@ -50,7 +51,7 @@ class Checks(msgspec.Struct, frozen=True, array_like=True):
     def locate_instance(self, ip: str, port: int) -> str:
         """Return the host and port at which an instance has the health path."""
         own_port = self.health_path.partition("/")[0].removeprefix(":")
-        return f"[{ip}]:{own_port or port}" if ":" in ip and ip[0] != "[" else f"{ip}:{own_port or port}"
+        return join_address(ip, own_port or port)
 
     def build_health_url(self, location: str) -> str:
         """Return the URL of the health path at a result of ``locate_instance``."""

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from nacos_core.common.addresses import join_address, strip_brackets
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
@@ -173,7 +174,7 @@ def _is_at(instance: Instance, url: str) -> bool:
     with suppress(ValueError):  # it is no URL
         parts = urlsplit(url if "//" in url else f"//{url}")
         port = parts.port or (443 if parts.scheme in ("https", "wss") else 80)
-        return (parts.hostname, port) == (instance.ip.strip("[]").lower(), instance.port)
+        return (parts.hostname, port) == (strip_brackets(instance.ip).lower(), instance.port)
     return False
 
 
@@ -183,9 +184,8 @@ def _interface_of(instance: Instance, card: Card) -> Card:
 
     scheme, path, transport = read("protocol").lower() or "http", read("path"), read("transport") or a2a.JSONRPC
     scheme += "s" if scheme in ("http", "ws") and read("supportTls") == "true" else ""
-    host = f"[{instance.ip}]" if ":" in instance.ip and not instance.ip.startswith("[") else instance.ip
     path = (path and f"/{path.removeprefix('/')}") + (read("query") and f"?{read('query')}")
-    url = f"{scheme}://{host}:{instance.port}{path}"
+    url = f"{scheme}://{join_address(instance.ip, instance.port)}{path}"
     fields = {"url": url, "transport": transport, "protocolBinding": transport, "tenant": read("tenant")}
     fields["protocolVersion"] = read("protocolVersion") or card["protocolVersion"]
     return {name: value for name, value in fields.items() if value}

@@ -4,6 +4,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from nacos_core.common.addresses import split_address
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai import server_json
 from nacos_core.domain.ai.files import ENDPOINT, RESOURCES, SERVER, TOOLS, Files
@@ -321,10 +322,10 @@ def address_of(text: str, protocol: str | None) -> tuple[str, int]:
     Raises:
         Refused: the text is not an address.
     """
-    host, colon, port = text.strip().rpartition(":")
-    # The last colon may belong to an IPv6 address.
-    if not colon or "]" in port or (":" in host and not host.startswith("[")):
-        host, port = text.strip(), "80" if protocol == HTTP else "443"
-    if not host or not (port.isascii() and port.isdigit() and len(port) < 6 and int(port) < 65536):
+    address = text.strip()
+    host, colon, port = address.rpartition(":")
+    if not colon or "]" in port or (":" in host and not host.startswith("[")):  # the colon belongs to an IPv6 address
+        address += ":80" if protocol == HTTP else ":443"
+    if (found := split_address(address)) is None:
         raise Refused(Reason.INVALID, f"the endpointData of a frontend is no address: {text!r}")
-    return host.strip("[]"), int(port)
+    return found

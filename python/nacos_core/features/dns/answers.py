@@ -19,6 +19,7 @@ from dns.rdtypes.IN.A import A
 from dns.rdtypes.IN.AAAA import AAAA
 from dns.rdtypes.IN.SRV import SRV
 
+from nacos_core.common.addresses import strip_brackets
 from nacos_core.common.names import Key
 from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.features.dns.names import (
@@ -244,7 +245,7 @@ def _target(ip: str, service: dns.name.Name) -> dns.name.Name | None:
 def _address(ip: str) -> Address | None:
     """Parse an address. None for host names, and for ``fe80::1%eth0``: a zone is valid on one host only (RFC 4007)."""
     try:
-        return None if "%" in ip else ipaddress.ip_address(ip.strip("[]"))
+        return None if "%" in ip else ipaddress.ip_address(strip_brackets(ip))
     except ValueError:
         return None
 

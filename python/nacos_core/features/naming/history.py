@@ -8,7 +8,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
-from nacos_core.results.naming import Event, join_address
+from nacos_core.results.naming import Event, describe_address
 
 DEPARTURES_COUNT_MAX: Final = 2000
 """Departures in the part of one member. The last one of each service has precedence."""
@@ -62,7 +62,7 @@ def merge(parts: Mapping[str, Part]) -> list[Recorded]:
     for member, part in parts.items():
         for event in part.events:
             event.member = "" if event.is_replicated else member
-            event.client = f"{join_address(event.client_ip, event.client_port)} {event.agent}".strip()
+            event.client = f"{describe_address(event.client_ip, event.client_port)} {event.agent}".strip()
             events.append(event)
     events.sort(key=lambda event: -event.time)
     newer: dict[tuple[object, ...], Recorded] = {}

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
+from itertools import batched
 from typing import Final, NamedTuple
 
 import msgspec
@@ -122,8 +123,7 @@ def _list_steps(plan: Plan) -> dict[Key, tuple[Action, str]]:
 
 def _encode_parts(revisions: dict[Key, str], exports: Callable[[Key], str]) -> Iterator[bytes]:
     items = [_name(key) | {"revision": revision, "exported": exports(key)} for key, revision in revisions.items()]
-    for first in range(0, len(items), CHANGES_COUNT_MAX):
-        yield msgspec.json.encode(items[first : first + CHANGES_COUNT_MAX])
+    return map(msgspec.json.encode, batched(items, CHANGES_COUNT_MAX, strict=False))
 
 
 def _name(key: Key) -> dict[str, str]:

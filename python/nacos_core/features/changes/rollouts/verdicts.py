@@ -5,6 +5,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.addresses import host_of
 from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.features.changes.rollouts.checks import Reading, name_check
 from nacos_core.features.changes.rollouts.cohorts import Cohort, add_names
@@ -141,7 +142,7 @@ class _HealthComparison:
         failing = troubled.intersection(self._judged)
         unread = self._find_in_state("unknown", self._judged) - troubled
         good_count = len(self._judged) - len(failing) - len(unread)
-        failing_count = len({each.rpartition(":")[0] for each in failing}) if self._rollout.step else 0
+        failing_count = len({host_of(each) for each in failing}) if self._rollout.step else 0
         if not is_worse and good_count * 100 >= len(self._judged) * (100 - self._rollout.tolerance_percent):
             return Verdict("health", "good", "", good_count, failing_count)
         reason = self._explain(troubled, unread)

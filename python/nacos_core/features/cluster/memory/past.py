@@ -1,7 +1,7 @@
 """All records of the past in the replicated state: their sizes, and the commands that delete some."""
 
 from collections.abc import Collection, Iterator, Sequence
-from itertools import pairwise
+from itertools import batched, pairwise
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from nacos_core import _core
@@ -144,4 +144,4 @@ def _count_bytes(version: ValueRevision) -> int:
 
 
 def _split(numbers: list[int]) -> Iterator[list[int]]:
-    return (numbers[at : at + FORGOTTEN_AT_ONCE_COUNT] for at in range(0, len(numbers), FORGOTTEN_AT_ONCE_COUNT))
+    return map(list, batched(numbers, FORGOTTEN_AT_ONCE_COUNT, strict=False))

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.addresses import join_address
 from nacos_core.common.names import Key
 from nacos_core.features.naming.api.parameters import check_services
 from nacos_core.server.call import Call
@@ -114,7 +115,6 @@ def _targets_of(context: Context, key: Key) -> bytes:
 
 def _target(key: Key, instance: _Instance) -> Target:
     namespace, group, service = key
-    host = f"[{instance.ip}]" if ":" in instance.ip else instance.ip
     own = {_label(name): value for name, value in sorted(instance.metadata.items())}
     labels = own | {
         "__meta_clusterName": instance.cluster_name,
@@ -125,7 +125,7 @@ def _target(key: Key, instance: _Instance) -> Target:
     }
     if instance.site:
         labels["__meta_site"] = instance.site
-    return Target([f"{host}:{instance.port}"], labels)
+    return Target([join_address(instance.ip, instance.port)], labels)
 
 
 def _label(name: str) -> str:

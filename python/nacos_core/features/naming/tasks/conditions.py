@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import batched
 from typing import Final
 
 import msgspec
@@ -130,8 +131,8 @@ async def watch_conditions(host: Host) -> None:
         pause_seconds = min(max(LOOK_SECONDS, (trio.current_time() - started_at) * _PAUSE_FACTOR), _PAUSE_SECONDS_MAX)
         changes, before = _list_changes(now, before, context.wall_clock()), now.found
         with suppress(NacosCoreError):  # the next look finds them again
-            for first in range(0, len(changes), _NOTED_COUNT):
-                await host.proposer.apply(NoteConditions(changes[first : first + _NOTED_COUNT]))
+            for batch in batched(changes, _NOTED_COUNT, strict=False):
+                await host.proposer.apply(NoteConditions(list(batch)))
 
 
 def _list_changes(now: Assessment, before: dict[Key, Condition], now_ms: int) -> list[tuple[Key, Condition, Condition]]:

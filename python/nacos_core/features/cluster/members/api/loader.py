@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.addresses import split_address
 from nacos_core.consensus.membership.loads import ClientCount, plan_rebalance
 from nacos_core.features.cluster.members.tasks.loads import Loads
 from nacos_core.server.call import Call
@@ -136,9 +137,7 @@ def redirect_clients(call: Call, asked: RemainingClients) -> str:
 
 
 def _redirect(call: Call, clients: list[tuple[int, str]], address: str) -> str:
-    ip, _, port = address.rpartition(":")
-    is_port = port.isascii() and port.isdigit() and len(port) < 6 and int(port) < 65536
-    if address and not (ip and is_port):
+    if address and split_address(address) is None:
         raise RequestError(400, VALIDATION, f"invalid redirectAddress {address!r}: use ip:port")
     call.context.standing.redirect(clients, address)
     call.note("clients.redirect", f"{len(clients)} clients", address)
