@@ -865,6 +865,12 @@ class Connections:
     def may_read_config(self, connection: int, namespace: str, group: str, data_id: str) -> bool:
         """Return whether a connection may learn of a configuration, by the login of its last request."""
 
+    def count_listened(self, connection: int) -> int:
+        """Return the number of configurations to which a connection listens."""
+
+    def select_unlistened(self, connection: int, keys: Sequence[tuple[str, str, str]]) -> list[tuple[str, str, str]]:
+        """Return the keys that a connection may read, and to which it does not listen."""
+
     def has_asked(self, connection: int) -> bool:
         """Return whether a client has sent a request beside the checks of its connection."""
 

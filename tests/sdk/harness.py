@@ -16,7 +16,7 @@ Programs log in with `CLIENT_USERNAME` and `CLIENT_PASSWORD`. Those for Go, Java
 `CLIENT_NAMESPACE`, if these environment variables are set. All except Java 1.x use TLS with a certificate of their own
 if `CLIENT_TLS` names a folder with `ca.pem`, `client.pem` and `client-key.pem`. With `CLIENT_USES_ENDPOINT`, the
 programs for Java and Go get their servers from the given address. With `CLIENT_USES_ONE_PORT`, those for Go, Python
-and Rust send gRPC to the port of that address.
+and Rust send gRPC to the port of that address. The one for Python calls itself `CLIENT_APPLICATION`.
 
 | op | fields | result |
 |---|---|---|

@@ -29,6 +29,7 @@ from nacos_core.features.cluster.members import secret_status
 from nacos_core.features.cluster.unmerged import tasks as unmerged
 from nacos_core.features.config import receivers
 from nacos_core.features.config.reports import ClientReport
+from nacos_core.features.config.tasks import listening_origins
 from nacos_core.features.encryption import api as encryption
 from nacos_core.features.naming import history
 from nacos_core.features.naming import topics as naming
@@ -162,6 +163,7 @@ CASES = [
     in_json(
         STALE_CLIENTS, "stale-clients", ("n", '"n"'), (StaleClients([], True), '{"clients":[],"is_complete":true}')
     ),
+    in_json(listening_origins.TOPIC, "listening-origins", ({"o": 0}, '{"o":0}'), ({"o": 1}, '{"o":1}')),
     in_json(details.TOPIC, "last-use", (None, "null"), ({"u": 1}, '{"u":1}')),
     in_json(
         access.OPTIONS_TOPIC,

@@ -170,8 +170,8 @@ class StaleClient(msgspec.Struct, rename="camel"):
 
     @property
     def is_trouble(self) -> bool:
-        """False if it more likely has no listeners at all."""
-        return self.cause != "maybe-not-listening"
+        """False if it more likely lacks nothing."""
+        return self.cause not in ("maybe-not-listening", "not-woken")
 
 
 class Delivery(msgspec.Struct, rename="camel"):

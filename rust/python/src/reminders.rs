@@ -2,6 +2,7 @@
 
 use nacos_core::registry::KeyParts;
 use pyo3::prelude::*;
+use pyo3::pybacked::PyBackedStr;
 
 use crate::hub::Connections;
 
@@ -43,6 +44,17 @@ impl Connections {
 
     fn may_read_config(&self, connection: u64, namespace: &str, group: &str, data_id: &str) -> bool {
         self.lock().may_read_config(connection, (namespace, group, data_id))
+    }
+
+    fn count_listened(&self, connection: u64) -> usize {
+        self.lock().configs().listener_count_of(connection)
+    }
+
+    fn select_unlistened(&self, connection: u64, keys: Vec<(PyBackedStr, PyBackedStr, PyBackedStr)>) -> Vec<Key> {
+        let hub = self.lock();
+        let keys = keys.iter().map(|(namespace, group, data_id)| (&**namespace, &**group, &**data_id));
+        let unlistened = keys.filter(|key| hub.configs().listener_tenant(connection, *key).is_none());
+        unlistened.filter(|key| hub.may_read_config(connection, *key)).map(owned).collect()
     }
 
     fn has_asked(&self, connection: u64) -> bool {

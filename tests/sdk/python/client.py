@@ -118,6 +118,10 @@ class Program:
         """Return whether the SDK has ended its own task for all listeners, by closing a connection during its call."""
         return self.config.grpc_client_proxy.listen_task.cancelled()
 
+    async def cancel_listening(self) -> bool:
+        """End that task, as the SDK does only by chance."""
+        return self.config.grpc_client_proxy.listen_task.cancel()
+
     async def unlisten(self, data_id: str, group: str) -> bool:
         await self.config.remove_listener(data_id, group, self.callbacks[data_id, group])
         return True
@@ -173,6 +177,7 @@ async def main(server: str, folder: str) -> None:
     settings.username = os.environ.get("CLIENT_USERNAME", settings.username)
     settings.password = os.environ.get("CLIENT_PASSWORD", settings.password)
     settings.namespace_id = os.environ.get("CLIENT_NAMESPACE", settings.namespace_id)
+    settings.app_name = os.environ.get("CLIENT_APPLICATION", settings.app_name)
     if os.environ.get("CLIENT_USES_ONE_PORT"):
         settings.grpc_config.port_offset = 0
     if certificates := os.environ.get("CLIENT_TLS"):

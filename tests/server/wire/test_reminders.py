@@ -2,11 +2,13 @@
 
 import hashlib
 from contextlib import ExitStack
+from unittest.mock import patch
 
 import pytest
 
 import nacos_core
-from nacos_core.server.push import reconnections, reminders
+from nacos_core.server.push import cancellations, recent_changes, reconnections, reminders
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.wire import phrases
@@ -14,6 +16,14 @@ from support.wire.client import GrpcConnection, call_http
 
 GO, OLD_GO = "Nacos-Go-Client:v2.3.5", "Nacos-Go-Client:v2.2.7"
 JAVA, RUST, PYTHON = "Nacos-Java-Client:v3.1.1", "Nacos-Rust-Client:0.8.3", "Nacos-Python-Client:v3.2.0"
+
+
+class Go2(GrpcConnection):
+    """It acknowledges no configuration that it does not have."""
+
+    def _take_push(self, push):
+        if push.body.get("dataId") != reconnections.DECOY[1]:
+            super()._take_push(push)
 
 
 class Site:
@@ -25,15 +35,15 @@ class Site:
         self.publish("a", "b", content="old")
         node.advance(seconds=60)
 
-    def publish(self, *names, content="new", **headers):
+    def publish(self, *names, content="new", tenant="", **headers):
         for name in names:
-            form = {"dataId": name, "group": phrases.GROUP, "content": content}
+            form = {"dataId": name, "group": phrases.GROUP, "content": content, "tenant": tenant}
             answer = call_http(self.node.port, "POST", phrases.V1_CONFIG, form=form, headers=self._headers | headers)
             assert answer.text == "true"
 
-    def connect(self, version, module="config"):
-        client = self._stack.enter_context(GrpcConnection(self.node.grpc_port))
-        client.set_up(version=version, labels={"module": module, "AppName": "shop"})
+    def connect(self, version, module="config", *, application="shop", tenant="", kind=Go2):
+        client = self._stack.enter_context(kind(self.node.grpc_port))
+        client.set_up(version=version, tenant=tenant, labels={"module": module, "AppName": application})
         return client
 
     def take_pushes(self, client, seconds):
@@ -59,7 +69,7 @@ class Site:
     def named(self, user="nacos"):
         with self.open_client(user) as client:
             found = client.cluster.overview()
-        assert found.is_well == all(each.cause == "maybe-not-listening" for each in found.stale_clients), found
+        assert found.is_well == all(each.cause in ("maybe-not-listening", "not-woken") for each in found.stale_clients)
         return [(each.cause, *(name for _, name in each.names)) for each in found.stale_clients]
 
 
@@ -197,7 +207,7 @@ def test_poll_that_keeps_its_old_version_is_named(site):
 
 def test_old_go_is_woken_and_reminded_of_what_it_acknowledges(site):
     client = site.connect(OLD_GO)
-    assert sorted(site.hear(client, 3)) == ["a", "a", "b", "b"]
+    assert sorted(site.hear(client, 3)) == 3 * ["a"] + 3 * ["b"], "woken, again after the decoy, and reminded"
     listen(client, a="old", b="old")
     assert site.hear(client, 10) == site.named() == []
 
@@ -219,16 +229,181 @@ def test_client_with_only_the_changed_listeners_is_woken(site, contents, heard):
     assert site.hear(client, 3) == heard
 
 
-def test_go_is_woken_for_listeners_that_it_lost_at_its_start(site, monkeypatch):
+def test_go_is_woken_for_listeners_that_it_lost_at_its_start(site):
     listen(client := site.connect(GO), a="old")
     site.hear(client, 3)
     site.publish("b")
-    assert site.hear(client, 1.25) == ["b", "b"], "its acknowledgement reveals the listener"
-    listen(client, b="new")
+    assert site.hear(client, 1.25) == 3 * ["b"], "its acknowledgement after the decoy reveals the listener"
+    site.hear(client, 9)
+    assert site.named() == [("not-loading", "b")]
+
+
+@pytest.mark.parametrize("version", [GO, "Nacos-Go-Client:v3.0.0"])
+def test_client_that_acknowledges_everything_is_no_listener(site, version):
+    listen(client := site.connect(version, kind=GrpcConnection), a="old")
+    site.hear(client, 3)
+    site.publish("b")
+    assert site.hear(client, 1) == ["b", reconnections.DECOY[1], "b"]
+    site.publish("c")
+    assert (site.hear(client, 10), site.named()) == (["c"], [])
+    with site.open_client() as operator:
+        assert operator.config.delivery("b").clients == operator.config.delivery("c").clients == []
+
+
+def connect_young(site, tenant=""):
+    """Return a sound Go client that ignores all notifications."""
+    client = site.connect(GO, tenant=tenant)
+    client.call("ConfigQueryRequest", phrases.config("a"))
     client.acknowledges = False
-    monkeypatch.setattr(reconnections, "WAKING_KEYS_COUNT_MAX", 1)
+    return client
+
+
+def name_files(count):
+    return [f"file-{number}" for number in range(count)]
+
+
+@pytest.fixture
+def small_budget(monkeypatch):
+    """Two notifications for each scan."""
+    monkeypatch.setattr(reminders, "WAKINGS_PER_SECOND", 8)
+
+
+@pytest.mark.parametrize("has_clients", [False, True])
+def test_waking_does_not_depend_on_other_namespaces(site, small_budget, monkeypatch, has_clients):
+    monkeypatch.setattr(recent_changes, "WAKING_KEYS_COUNT_MAX", 30)
+    for _ in range(6 * has_clients):
+        connect_young(site, "other")
+    site.hear(client := connect_young(site), 3)
+    site.publish("b")
+    site.publish(*name_files(60), tenant="other")
+    assert site.hear(client, 0.5) == ["b"]
+
+
+def test_waking_spends_nothing_on_known_listeners(site, small_budget):
+    listen(client := connect_young(site), b="old", **dict.fromkeys(name_files(30), ""))
+    site.hear(client, 3)
+    site.publish(*name_files(30), "c")
+    assert "c" in site.hear(client, 0.25)
+
+
+def test_reminders_do_not_use_up_the_waking(site, monkeypatch):
+    monkeypatch.setattr(reminders, "REMINDERS_PER_SECOND", 8)
+    listen(site.connect("any client"), **dict.fromkeys(name_files(40), ""))
+    site.publish(*name_files(40))
+    assert {"a", "b"} <= set(site.hear(site.connect(RUST), 2))
+
+
+def test_idle_connections_cost_no_work_for_foreign_changes(site):
+    for _ in range(5):
+        listen(connect_young(site), a="old")
+    site.node.advance(seconds=3)
+    original = reconnections.Reconnections._take_keys
+    with patch.object(reconnections.Reconnections, "_take_keys", autospec=True, side_effect=original) as turns:
+        site.publish("c", tenant="other")
+        site.node.advance(seconds=3)
+        assert turns.call_count == 0
+        site.publish("a")
+        site.node.advance(seconds=3)
+        assert turns.call_count == 5
+
+
+def test_connection_with_a_backlog_is_named_until_it_is_woken(site, small_budget):
+    site.hear(client := connect_young(site), 3)
+    site.publish(*name_files(80))
+    heard = site.hear(client, 7)
+    assert site.named() == []
+    heard += site.hear(client, 1.5)
+    assert site.named() == [("not-woken",)]
+    assert (heard + site.hear(client, 2), site.named()) == (name_files(80), [])
+
+
+def test_connection_that_has_lost_its_backlog_is_named(site, monkeypatch):
+    monkeypatch.setattr(recent_changes, "WAKING_KEYS_COUNT_MAX", 1)
+    site.hear(client := connect_young(site), 3)
     site.publish("c", "d")
-    assert (site.hear(client, 1), site.named()) == (["d"], []), "it is not named without a sign of a fault"
+    assert (site.hear(client, 8), site.named()) == (["d"], [("not-woken",)])
+
+
+def listen_once(site, **options):
+    """Let a Python client listen, and end its connection."""
+    listen(client := site.connect(PYTHON, **options), site.accounts.token if site.accounts else "", a="old")
+    site.hear(client, 1)
+    client.close()
+
+
+@pytest.mark.parametrize("name", ["site", "locked"])
+def test_python_that_has_cancelled_its_listening_is_named(request, name):
+    listen_once(site := request.getfixturevalue(name))
+    site.hear(client := site.connect(PYTHON), 8)
+    assert site.named() == [("stopped-listening",)]
+    site.node.advance(seconds=5)
+    listen(client, site.accounts.token if site.accounts else "", a="old")
+    assert site.named() == []
+
+
+def test_cancelled_python_is_named_after_restarts_and_its_own_timer(site):
+    listen_once(site)
+    for _ in range(2):
+        site.node.stop()
+        site.node.start()
+    client = site.connect(PYTHON)
+    for _ in range(32):
+        site.node.advance(seconds=10)
+        site.hear(client, 0.25)
+    assert site.named() == [("stopped-listening",)]
+
+
+def test_cancelled_python_is_named_by_another_member():
+    with stopped.cluster() as cluster, ExitStack() as stack:
+
+        def connect(number):
+            client = stack.enter_context(GrpcConnection(int(cluster[number].address.rpartition(":")[2])))
+            client.set_up(version=PYTHON, labels={"module": "config", "AppName": "shop"})
+            client.call("HealthCheckRequest", {})
+            return client
+
+        cluster.kill(2)  # it has to ask later
+        listen(connect(0), a="")
+        cluster.advance(seconds=1)
+        cluster.restart(2)
+        cluster.kill(0)
+        connect(2)
+        for _ in range(9):
+            cluster.advance(seconds=1)
+        with nacos_core.connect(cluster[1].address) as operator:
+            assert [each.cause for each in operator.cluster.overview().stale_clients] == ["stopped-listening"]
+
+
+def test_cancelled_python_that_still_reads_is_named(site):
+    listen(first := site.connect(PYTHON), a="old")
+    site.hear(first, 1)
+    (second := site.connect(PYTHON)).call("ConfigQueryRequest", phrases.config("a"))
+    first.close()
+    site.hear(second, 8)
+    assert site.named() == [("stopped-listening",)]
+
+
+def test_python_without_listeners_is_not_named(site):
+    listen_once(site)
+    site.hear(reconnected := site.connect(PYTHON, application="reader"), 1)
+    site.connect(PYTHON).call("ConfigQueryRequest", phrases.config("a"))  # a new process beside the one that listened
+    assert site.hear(reconnected, 10) == site.named() == []
+
+
+def test_silent_python_gets_a_chance_to_prove_that_it_listens(site):
+    """A sound client is silent if it was loading its only configuration. It answers a notification of that."""
+    listen_once(site)
+    client = site.connect(PYTHON)
+    assert site.hear(client, 3) == ["a", "b"]
+    listen(client, a="old")
+    assert site.hear(client, 8) == site.named() == []
+
+
+def test_origin_is_forgotten_after_a_week():
+    origins = cancellations.ListeningOrigins()
+    origins.note("shop", began_ms := 10**12)
+    ages_ms = (cancellations.REMEMBERED_MS - 1, cancellations.REMEMBERED_MS)
+    assert [origins.has_listened("shop", began_ms + each) for each in ages_ms] == [True, False]
 
 
 @pytest.mark.parametrize("others", [{}, {"b": "old"}], ids=["alone", "beside-another"])
@@ -249,7 +424,7 @@ def test_new_process_that_only_reads_is_left_alone(site):
 
 
 def test_client_in_a_namespace_beyond_the_limit_is_named(site, monkeypatch):
-    monkeypatch.setattr(reconnections, "WAKING_KEYS_COUNT_MAX", 1)
+    monkeypatch.setattr(recent_changes, "WAKING_KEYS_COUNT_MAX", 1)
     assert site.hear(site.connect(RUST), 3) == ["a"]
     assert site.named() == [("not-listening",)]
 

@@ -39,6 +39,7 @@ from nacos_core.features.config.reports import ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.features.config.tasks.file_reports import FileService
+from nacos_core.features.config.tasks.listening_origins import OriginKeeper
 from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
 from nacos_core.features.config.tasks.objections import Objector
 from nacos_core.features.config.tasks.orphans import OrphanRemover
@@ -66,6 +67,7 @@ def _open(host: Host) -> None:
     validator = ContentValidator(strictness, context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
     host.keep(Comparer())
+    host.keep(OriginKeeper(host))
 
 
 def _steps(host: Host) -> Iterator[Step]:

@@ -11,8 +11,8 @@ from nacos_core._core import Hub
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.results.config import StaleClient
+from nacos_core.server.push.arrivals import GO_CLIENT, Arrival
 from nacos_core.server.push.driver import Pushes
-from nacos_core.server.push.reconnections import GO_CLIENT, Arrival
 
 BEHIND_SECONDS: Final = 8.0
 """A listener is named after this time: after its fourth reminder, and within the promised 10 s."""
@@ -31,6 +31,11 @@ _TEXTS: Final = {
     "30 s, as the official Python client does: wait, or use the client of nacos-core",
     "maybe-not-listening": "has reconnected, and has not listened since. If it has listeners, they miss changes for up "
     "to 5 minutes: restart it then",
+    "stopped-listening": "has reconnected without the listeners that it had, as the official Python client does when "
+    "it cancels its own listening, and gets no more changes: restart it, or use the client of nacos-core. If it never "
+    "had listeners, another program at its address has: give them different application names",
+    "not-woken": "is a new connection, and has not been notified of all the latest changes in its namespace, because "
+    "they are too many. If it has lost a listener, that misses them for up to 5 minutes: wait, or restart it",
 }
 _OLD_GO: Final = (
     "has reconnected without listening, as Go clients before 2.3 do, and misses changes for up to 5 minutes: "
@@ -73,10 +78,10 @@ def find_stale(hub: Hub, pushes: Pushes, namespace: str) -> StaleClients:
     for (client_id, its_namespace, kind, cause), lacking in names.items():
         if (summary := _summarize(hub, client_id)) and not _has_cancelled(summary, kind, cause, now_ms):
             clients.append(StaleClient(*_identify(summary), its_namespace, kind, sorted(lacking), cause, _TEXTS[cause]))
-    unwoken = [each for each in pushes.reconnections.find_unwoken() if namespace in ("", each.namespace)]
-    for each in unwoken[:STALE_COUNT_MAX]:
+    unwoken = [row for row in _find_unwoken(pushes, now, now_ms) if namespace in ("", row[0].namespace)]
+    for each, cause, text in unwoken[:STALE_COUNT_MAX]:
         if summary := _summarize(hub, each.client_id):
-            clients.append(StaleClient(*_identify(summary), each.namespace, each.habit.module, [], *_explain(each)))
+            clients.append(StaleClient(*_identify(summary), each.namespace, each.habit.module, [], cause, text))
     clients += (each for each in _find_stuck_polls(hub, pushes, now) if namespace in ("", each.namespace))
     return StaleClients(clients, is_complete=max(len(stragglers), len(unwoken)) < STALE_COUNT_MAX)
 
@@ -93,6 +98,21 @@ def _has_cancelled(client: _Summary, kind: str, cause: str, now_ms: int) -> bool
     """Return whether a listener has ended. Go does not tell the server, but stops to acknowledge its notifications."""
     is_alive = now_ms - client.last_updated_time < _ALIVE_MS
     return (kind, cause) == ("config", "not-answering") and client.version.startswith(GO_CLIENT) and is_alive
+
+
+def _find_unwoken(pushes: Pushes, now: float, now_ms: int) -> list[tuple[Arrival, str, str]]:
+    """Return the connections that may have unknown listeners, each with its most certain cause and that text."""
+    reconnections, before = pushes.reconnections, now - BEHIND_SECONDS
+    found: dict[int, tuple[Arrival, str, str]] = {}
+    for each in reconnections.cancellations.find_cancelled(before, now_ms):
+        found[each.connection] = (each, "stopped-listening", _TEXTS["stopped-listening"])
+    for each in reconnections.find_unwoken(now):
+        found.setdefault(each.connection, (each, *_explain(each)))
+    for each in reconnections.find_backlogs(now, before):
+        has_forgotten = each.habit.always_forgets and not each.seems_sound
+        explanation = _explain(each) if has_forgotten else ("not-woken", _TEXTS["not-woken"])
+        found.setdefault(each.connection, (each, *explanation))
+    return list(found.values())
 
 
 def _explain(arrival: Arrival) -> tuple[str, str]:

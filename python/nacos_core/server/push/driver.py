@@ -258,7 +258,7 @@ class Pushes:
 
     def drop_connection(self, connection: int) -> None:
         """Stop all notifications to a closed connection."""
-        self.reconnections.drop_connection(connection)
+        self.reconnections.drop_connection(connection, trio.current_time())
         self._long_polls.drop_connection(connection)
         self._service_watches.drop_connection(connection)
         self._config_watches.drop_connection(connection)

@@ -12,7 +12,9 @@ if TYPE_CHECKING:
 PAUSES_MS: Final = (500, 1000, 2000, 4000, 8000, 16_000, 32_000)
 """Before each reminder. After the last one, only the next change notifies the listener."""
 REMINDERS_PER_SECOND: Final = 2000
-"""For the whole node, including the notifications that wake clients."""
+"""For the whole node."""
+WAKINGS_PER_SECOND: Final = 2000
+"""Notifications that wake clients. They have their own budget, so that listeners that never report cannot use it up."""
 SCAN_SECONDS: Final = 0.25
 
 
@@ -39,6 +41,6 @@ class Reminders:
         count, has_more = self._hub.connections.remind(
             now_ms, elapsed_ms=round(now * 1000), pauses_ms=PAUSES_MS, count_max=budget_count
         )
-        is_waking = self.reconnections.wake(now, now_ms, budget_count - count)
+        is_waking = self.reconnections.wake(now, now_ms, round(WAKINGS_PER_SECOND * SCAN_SECONDS))
         self.scan_at = now + SCAN_SECONDS if has_more or is_waking else inf
         return count > 0
