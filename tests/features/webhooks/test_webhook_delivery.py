@@ -516,6 +516,29 @@ def test_retry_after_pauses_all_requests(start, receiver) -> None:
         pass_time(cluster, lambda: listed(cluster)["deliveredCount"] == 2, step_s=20)
 
 
+def test_busy_chat_gets_the_whole_message_later(start, receiver) -> None:
+    receiver.status, receiver.body = 400, b'{"code":9499,"msg":"too many request"}'
+    with start(1) as cluster:
+        add(cluster, receiver.url, format="feishu", events="config")
+        cluster[0].config.publish("orders.yaml", "a: 1")
+        wait_for(cluster, receiver, 4)
+        receiver.body, receiver.status = CONFIRMATIONS["feishu"], 200
+        pass_time(cluster, lambda: listed(cluster)["deliveredCount"])
+        assert listed(cluster)["droppedCount"] == 0
+    assert {each.body for each in receiver.received} == {receiver.received[0].body}
+
+
+def test_webhooks_of_one_robot_share_its_pause(start, receiver) -> None:
+    receiver.status, receiver.headers = 429, {"retry-after": "600"}
+    with start(1) as cluster:
+        for name, query in {"a": "access_token=1", "b": "x=y&access_token=1", "c": "access_token=2"}.items():
+            add(cluster, f"{receiver.url}?{query}", name, format="dingtalk", events="config")
+        cluster[0].config.publish("a", "x")
+        wait_for(cluster, receiver, 2)
+        cluster.advance(seconds=15)
+        assert sorted(each.path[-1] for each in receiver.received) == ["1", "2"]
+
+
 def test_gone_receiver_gets_nothing_until_the_webhook_is_changed(start, receiver) -> None:
     receiver.status = 410
     with start(1) as cluster:

@@ -133,7 +133,19 @@ def test_unknown_answer_of_a_chat_is_a_failure_that_drops_nothing(format, body) 
 
 def test_rate_limit_of_a_chat_is_no_objection() -> None:
     assert judge("dingtalk", 200, b'{"errcode":430101}').is_about_event
-    assert not judge("wecom", 200, b'{"errcode":45009}').is_about_event
+    assert judge("feishu", 400, b'{"code":9499,"msg":"Bad Request"}').is_about_event
+    for format, status, body in [
+        ("wecom", 200, '{"errcode":45009}'),
+        ("dingtalk", 200, '{"errcode":660026}'),
+        ("dingtalk", 200, '{"errcode":1,"errmsg":"发送速度太快而限流"}'),
+        ("feishu", 400, '{"code":9499,"msg":"too many request"}'),
+        ("feishu", 200, '{"code":9499,"msg":"Too Many Requests"}'),
+        ("feishu", 400, '{"code":11232}'),
+        ("slack", 403, "rate_limited"),
+        ("standard", 429, ""),
+    ]:
+        error = judge(format, status, body.encode())
+        assert (error.is_about_event, error.is_busy) == (False, True), body
 
 
 @pytest.mark.parametrize(

@@ -27,6 +27,7 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.formats import CHAT_LINES_COUNT
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
 from nacos_core.features.webhooks.tasks.differences import Differences
+from nacos_core.features.webhooks.tasks.receivers import Receiver
 from nacos_core.features.webhooks.tasks.sender import Sender
 from nacos_core.server.feature import Host
 
@@ -68,7 +69,7 @@ class _Message:
 class Delivery:
     """The delivery to one target."""
 
-    def __init__(self, host: Host, target: Target, differences: Differences) -> None:
+    def __init__(self, host: Host, target: Target, differences: Differences, receiver: Receiver) -> None:
         self.target = target
         self._differences = differences
         self._host = host
@@ -79,10 +80,7 @@ class Delivery:
         self._unlogged = EventQueue(is_chat=self._is_chat)
         """Events of this member that the log could not take."""
         self._sender = Sender(host.context, target)
-        self._turn = trio.StrictFIFOLock()
-        self._paused_until, self._accepted_count = -math.inf, 0
-        self._paused_target: Target | None = target
-        """The stored target at the beginning of the pause. ``webhook change`` replaces it, and so ends the pause."""
+        self._receiver, self._accepted_count = receiver, 0
         self._errors: dict[str, str] = {}
         """Why the first message of a source fails."""
         self._drops: Counter[str] = Counter()
@@ -234,7 +232,8 @@ class Delivery:
         self._errors[source] = str(error)
         self._progress = replace(self._progress, error=str(error))
         now = trio.current_time()
-        if error.is_about_event or self._accepted_count > message.accepted_count:  # it has taken others meanwhile
+        has_taken_others = self._accepted_count > message.accepted_count
+        if error.is_about_event or (has_taken_others and not error.is_busy):
             message.objected_at = min(message.objected_at, now)
             message.is_given_up = now - message.objected_at >= OBJECTION_SECONDS
         message.failures_count, message.accepted_count = message.failures_count + 1, self._accepted_count
@@ -250,32 +249,30 @@ class Delivery:
             self._progress = replace(self._progress, delivered_count=self._progress.delivered_count + count)
         elif error.is_about_event and may_shorten:
             for events in formats.shorten(self.target, message.events):
-                if await self._post(message.id, events) is None:
+                refusal = await self._post(message.id, events)
+                if refusal is not None and not refusal.is_about_event:  # it may take this form later
+                    return refusal
+                if refusal is None:
                     self._drop(count, f"{error}; it has taken a shortened message instead")
                     return None
         return error
 
     async def _post(self, id: str, events: Sequence[Event]) -> NotDelivered | None:
         pause_seconds = _CHAT_PAUSE_SECONDS if self._is_chat else 0.0
-        async with self._turn:
+        async with self._receiver.turn:
             await self._wait_for_receiver()
-            self._paused_target = self._webhooks.targets.get(self.target.name)
+            self._receiver.begin_request(self.target.name)
             try:
                 await self._sender.send(id, events)
             except NotDelivered as error:
-                self._paused_until = trio.current_time() + max(pause_seconds, error.pause_seconds)
+                self._receiver.pause(max(pause_seconds, error.pause_seconds))
                 return error
             self._accepted_count += 1
-            self._paused_until = trio.current_time() + pause_seconds
+            self._receiver.pause(pause_seconds)
             return None
 
     async def _wait_for_receiver(self) -> None:
-        """Wait for the end of the pause that the receiver needs or has asked for."""
-        while (left_seconds := self._paused_until - trio.current_time()) > 0:
-            if self._webhooks.targets.get(self.target.name) is not self._paused_target:
-                self._paused_until = -math.inf
-                return
-            await trio.sleep(min(left_seconds, _RECORD_SECONDS))
+        await self._receiver.wait(self.target.name)
 
     def _drop(self, count: int, reason: str) -> None:
         if count:
