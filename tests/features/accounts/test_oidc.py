@@ -10,7 +10,8 @@ import pytest
 pytest.importorskip("authlib", reason="needs nacos-core[oidc]")
 
 from joserfc import jwt
-from joserfc.jwk import ECKey, KeySet, OctKey
+from joserfc.jwk import ECKey, KeySet, OctKey, OKPKey
+from joserfc.jws import JWSRegistry
 
 from nacos_core.features.accounts.api.oidc import locate
 from nacos_core.features.accounts.tasks.oidc import (
@@ -28,8 +29,8 @@ KEY = ECKey.generate_key("P-256", {"kid": "1"})
 CLAIMS = {"iss": "https://id.example", "aud": "console", "sub": "7", "nonce": "n", "iat": NOW, "exp": NOW + 300}
 
 
-def check(token: str) -> dict[str, Any]:
-    keys = KeySet([KEY]).as_dict(private=False)
+def check(token: str, *others: object) -> dict[str, Any]:
+    keys = {"keys": [*others, *KeySet([KEY]).as_dict(private=False)["keys"]]}
     expected = {"issuer": "https://id.example", "client_id": "console", "nonce": "n", "access_token": ""}
     return check_id_token(token, keys, now_seconds=NOW, **expected)
 
@@ -69,6 +70,38 @@ def test_id_token_with_a_foreign_signature_is_refused() -> None:
     ):
         with pytest.raises(SignInFailed):
             check(token)
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        {"kty": "EC", "crv": "BP-256", "kid": "2", "x": "AA", "y": "AA"},
+        {"kty": "EC", "crv": "P-256", "kid": "2", "x": "AA", "y": "AA"},
+        {"kty": "EC", "kid": "2"},
+        {"kty": "OKP", "crv": "Bls12381G2", "kid": "2", "x": "AA"},
+        {"kty": "AKP", "alg": "ML-DSA-44", "pub": "AA"},
+        OKPKey.generate_key("Ed25519", {"kid": "1"}).as_dict(private=False),
+        ECKey.generate_key("P-256", {"kid": "1", "use": "enc"}).as_dict(private=False),
+        {},
+        None,
+    ],
+    ids=["curve", "point", "fields", "other curve", "type", "same id", "for encryption", "empty", "null"],
+)
+def test_unusable_key_of_the_provider_is_ignored(other: object) -> None:
+    assert check(jwt.encode({"alg": "ES256", "kid": "1"}, CLAIMS, KEY), other)["sub"] == "7"
+
+
+def test_id_token_with_certificates_in_its_header_is_accepted() -> None:
+    assert check(jwt.encode({"alg": "ES256", "kid": "1", "x5c": ["A" * 2000] * 3}, CLAIMS, KEY))["sub"] == "7"
+
+
+@pytest.mark.parametrize("curve", ["Ed25519", "Ed448"])
+def test_id_token_that_names_its_curve_is_accepted(curve: str) -> None:
+    key = OKPKey.generate_key(curve, {"kid": "2"})
+    token = jwt.encode({"alg": curve, "kid": "2"}, CLAIMS, key, registry=JWSRegistry(algorithms=[curve]))
+    assert check(token, key.as_dict(private=False))["sub"] == "7"
+    with pytest.raises(SignInFailed):
+        check(token, OKPKey.generate_key(curve, {"kid": "2"}).as_dict(private=False))
 
 
 def test_only_mapped_groups_give_roles() -> None:

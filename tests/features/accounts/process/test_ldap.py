@@ -25,9 +25,11 @@ BASE = "dc=example,dc=org"
 SETTINGS = f"""
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/nis.schema
 include /etc/ldap/schema/inetorgperson.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
+moduleload retcode
 TLSCertificateFile {CERTIFICATE}
 TLSCertificateKeyFile {CERTIFICATE}
 database mdb
@@ -35,7 +37,11 @@ maxsize 16777216
 suffix "{BASE}"
 directory FOLDER
 access to attrs=userPassword by anonymous auth by * none
+access to dn.exact="uid=locked,ou=people,{BASE}" by * read
 access to * by dn.exact="cn=reader,{BASE}" read by * none
+overlay retcode
+retcode-parent "ou=answers,{BASE}"
+retcode-indir on
 """
 ENTRIES = f"""
 dn: {BASE}
@@ -61,6 +67,30 @@ objectClass: organizationalUnit
 
 dn: ou=self,ou=groups,{BASE}
 objectClass: organizationalUnit
+
+dn: uid=lee,ou=people,{BASE}
+objectClass: inetOrgPerson
+uid: lee
+uid: lee.wu
+cn: lee
+sn: lee
+userPassword: of-lee
+
+dn: cn=Testers,ou=groups,{BASE}
+objectClass: posixGroup
+cn: Testers
+gidNumber: 7
+memberUid: lee.wu
+
+dn: uid=locked,ou=people,{BASE}
+objectClass: inetOrgPerson
+objectClass: errAuxObject
+errCode: 19
+errOp: bind
+uid: locked
+cn: locked
+sn: locked
+userPassword: of-locked
 """
 
 
@@ -93,7 +123,7 @@ def directory(folder: Path, *addresses: str) -> Iterator[None]:
     people = "".join(person(name) for name in ("ann", "dora", "eve", "kim", "olga", "max"))
     # Anyone with a project may name its groups, so they must not count.
     groups = [
-        group("admins", "groups", "ann"),
+        group("admins", "groups", "ann", "locked"),
         group("Developers", "groups", "dora", "max"),
         group("admins", "projects", "eve"),
         group("admins", "self,ou=groups", "eve"),
@@ -183,6 +213,7 @@ def test_groups_of_the_directory_decide_the_permissions(node: NodeProcess) -> No
         ("ann", "wrong"),
         ("ann", ""),
         ("nobody", "x"),
+        ("locked", "of-locked"),
         ("a*", "of-ann"),
         ("ann)(uid=*", "of-ann"),
         ("nacos", "wrong"),
@@ -204,6 +235,10 @@ def test_namesakes_of_mapped_groups_give_no_role(node: NodeProcess) -> None:
 )
 def test_meant_group_gives_its_role(node: NodeProcess, user: str, is_administrator: bool) -> None:
     assert log_in(node, user, f"of-{user}").json["globalAdmin"] is is_administrator
+
+
+def test_each_name_of_a_user_counts_in_any_case(node: NodeProcess) -> None:
+    assert {log_in(node, each, "of-lee").json["username"] for each in ("lee", "lee.wu", "LEE")} == {"ldap lee"}
 
 
 def test_local_user_has_precedence(node: NodeProcess) -> None:

@@ -3,7 +3,8 @@
 import base64
 import hashlib
 from collections.abc import Mapping
-from typing import Any, Final
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 import msgspec
@@ -17,6 +18,9 @@ from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.settings import Settings, is_loopback
 from nacos_core.system.authorities import trusting
 
+if TYPE_CHECKING:
+    from joserfc.jwk import KeySet
+
 OIDC_METADATA_SECONDS: Final = 3600.0
 """Time for which the description of an OpenID Connect provider is remembered."""
 OIDC_REQUEST_SECONDS: Final = 10.0
@@ -24,8 +28,15 @@ OIDC_LEEWAY_SECONDS: Final = 60
 """Accepted difference between the clocks of provider and node."""
 
 
-_ALGORITHMS: Final = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")
+_KEY_TYPES: Final = {
+    **dict.fromkeys(("RS256", "RS384", "RS512", "PS256", "PS384", "PS512"), "RSA"),
+    **dict.fromkeys(("ES256", "ES384", "ES512"), "EC"),
+    **dict.fromkeys(("EdDSA", "Ed25519", "Ed448"), "OKP"),
+}
 """Signatures with a public key of the provider. ``none`` and those with the client's secret are refused."""
+_HEADER_BYTES_MAX: Final = 64 * 1024
+"""A header may have a chain of certificates."""
+_SIGNATURE_BYTES_MAX: Final = 4096
 _BASIC, _POST, _PUBLIC = "client_secret_basic", "client_secret_post", "none"
 """Ways in which a client proves its identity (OpenID Connect Core 1.0, section 9)."""
 
@@ -214,22 +225,35 @@ def check_id_token(
     from authlib.oidc.core import CodeIDToken
     from joserfc import jwt
     from joserfc.errors import JoseError
-    from joserfc.jwk import KeySet
     from joserfc.jws import JWSRegistry
 
-    registry = JWSRegistry(algorithms=list(_ALGORITHMS), strict_check_header=False)
+    registry = JWSRegistry(algorithms=list(_KEY_TYPES), strict_check_header=False)
+    registry.max_header_length, registry.max_signature_length = _HEADER_BYTES_MAX, _SIGNATURE_BYTES_MAX
     options: dict[str, Any] = {
         "iss": {"essential": True, "value": issuer},
         "aud": {"essential": True, "value": client_id},
     }
     parameters = {"nonce": nonce, "client_id": client_id, "access_token": access_token}
     try:
-        decoded = jwt.decode(token, KeySet.import_key_set(keys), registry=registry)
+        decoded = jwt.decode(token, lambda signed: _import_keys(keys, signed.headers()["alg"]), registry=registry)
         claims = CodeIDToken(decoded.claims, decoded.header, options, parameters)
         claims.validate(now=now_seconds, leeway=OIDC_LEEWAY_SECONDS)
     except (JoseError, *DECODING_ERRORS, KeyError, TypeError) as error:
         raise SignInFailed(f"the ID token is not valid: {error}") from None
     return dict(claims)
+
+
+def _import_keys(keys: Any, algorithm: str) -> KeySet:
+    """Return the keys for signatures of an algorithm. Those that cannot be read are ignored (RFC 7517, section 5)."""
+    from joserfc.errors import JoseError
+    from joserfc.jwk import KeySet, import_key
+
+    usable = []
+    for each in keys["keys"]:
+        if isinstance(each, dict) and each.get("kty") == _KEY_TYPES[algorithm] and each.get("use", "sig") == "sig":
+            with suppress(JoseError, ValueError, KeyError, TypeError):
+                usable.append(import_key(each))
+    return KeySet(usable)
 
 
 def identify(
