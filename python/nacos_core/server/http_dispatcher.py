@@ -149,13 +149,11 @@ def _find(routes: Routes, request: HttpRequest) -> tuple[str, PathOperations | N
     found = routes.operations.get((request.method, path))
     if found is not None:
         return path, found
-    parts = path.split("/")
-    for template, names in routes.templates:
-        pairs = list(zip(names, parts, strict=False))
-        if len(names) == len(parts) and all(part if name.startswith("{") else part == name for name, part in pairs):
-            request.parameters.update({name[1:-1]: unquote(part) for name, part in pairs if name.startswith("{")})
-            return template, routes.operations.get((request.method, template))
-    return path, None
+    if (template := routes.find_template(path)) is None:
+        return path, None
+    pairs = zip(template.split("/"), path.split("/"), strict=True)
+    request.parameters.update({name[1:-1]: unquote(part) for name, part in pairs if name.startswith("{")})
+    return template, routes.operations.get((request.method, template))
 
 
 def _is_open(routes: Routes, path: str) -> bool:

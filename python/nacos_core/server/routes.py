@@ -43,6 +43,15 @@ class Routes:
         for default, variants in self.operations.values():
             yield from (each.route for each in (default, *variants))
 
+    def find_template(self, path: str) -> str | None:
+        """Return the declared path with parameters that a path fits."""
+        parts = path.split("/")
+        for template, names in self.templates:
+            pairs = zip(names, parts, strict=False)
+            if len(names) == len(parts) and all(part if name.startswith("{") else part == name for name, part in pairs):
+                return template
+        return None
+
     def measured(self) -> list[tuple[str, str]]:
         """Return all routes that metrics distinguish.
 

@@ -213,3 +213,26 @@ def test_bulk_removal_ends_the_gray_releases_as_without_traces(collector: Collec
         assert call_http(port, "GET", f"{path}/gray/list", key).json["data"] == []
 
     run_traced(collector, tmp_path, use)
+
+
+def test_spans_are_named_by_routes_and_blame_only_the_server(collector: Collector, tmp_path: Path) -> None:
+    def use(port: int) -> None:
+        assert call_http(port, "GET", "/nacos/unknown/17", headers=CONTEXT).status == 404
+        assert call_http(port, "GET", "/nacos/v3/admin/ai/pipelines/17", headers=CONTEXT).status == 501
+        with GrpcConnection(port + 1000) as connection:
+            connection.set_up()
+            assert connection.call("ConfigQueryRequest", phrases.config("a"), headers=CONTEXT).body["errorCode"] == 300
+            connection.call("MadeUpRequest", {}, headers=CONTEXT)
+
+    def read(name: str) -> dict[str, Any]:
+        span = collector.find(name)
+        found = {each.key: each.value.string_value or each.value.int_value for each in span.attributes}
+        return found | {"is_error": span.status.code == span.status.STATUS_CODE_ERROR}
+
+    run_traced(collector, tmp_path, use)
+    route = "/nacos/v3/admin/ai/pipelines/{part}"
+    assert read("GET").items() >= {"url.path": "/nacos/unknown/17", "url.scheme": "http", "is_error": False}.items()
+    assert read(f"GET {route}").items() >= {"http.route": route, "error.type": "501", "is_error": True}.items()
+    missing = {"rpc.system.name": "grpc", "nacos.error_code": 300, "is_error": False}
+    assert read("ConfigQueryRequest").items() >= missing.items()
+    assert read("grpc")["rpc.method_original"] == "MadeUpRequest"

@@ -5,6 +5,7 @@ that a node without traces runs none of this code.
 """
 
 import os
+import re
 import threading
 from collections import OrderedDict
 from collections.abc import Callable
@@ -16,6 +17,7 @@ import trio
 from nacos_core import _core, limits
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError, StartError
+from nacos_core.server.routes import Routes
 from nacos_core.system.clock import wall_nanoseconds
 
 try:
@@ -47,7 +49,12 @@ type Id = tuple[int, int]
 """Numbers of a connection, and of a request or push on it."""
 
 _ERROR: Final = trace.Status(trace.StatusCode.ERROR)
-_SUCCESS: Final = b'{"resultCode":200'
+_FAILURE: Final = re.compile(rb'\{"resultCode":(?!200)[0-9]+,"errorCode":(-?[0-9]+)')
+_SERVER_FAULTS: Final = (500, 501, 503, 504)
+"""Other error codes of gRPC responses are about the request, as status 404 is for a missing configuration."""
+_METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")
+_OTHER: Final = "_OTHER"
+"""OpenTelemetry's word for an unknown method. Clients must not choose the names of spans."""
 
 
 def make_traces(basis: Basis) -> Traces:
@@ -63,7 +70,8 @@ def make_traces(basis: Basis) -> Traces:
     exporter = OTLPSpanExporter(f"{settings.otlp_endpoint}/v1/traces", timeout=timeout)
     provider.add_span_processor(BatchSpanProcessor(exporter))
     basis.resources.callback(_close, provider)
-    return Traces(provider.get_tracer("nacos_core", _core.__version__), basis.raft)
+    scheme = "http" if settings.tls_cert is None else "https" if settings.tls == "required" else ""
+    return Traces(provider.get_tracer("nacos_core", _core.__version__), basis.raft, Routes(basis.features), scheme)
 
 
 def _close(provider: TracerProvider) -> None:
@@ -74,9 +82,10 @@ def _close(provider: TracerProvider) -> None:
 
 
 class Traces:
-    """The spans of open requests and pushes."""
+    """The spans of open requests and pushes. ``scheme`` is empty if the node takes both."""
 
-    def __init__(self, tracer: trace.Tracer, raft: RaftDriver) -> None:
+    def __init__(self, tracer: trace.Tracer, raft: RaftDriver, routes: Routes, scheme: str) -> None:
+        self._routes, self._scheme = routes, scheme
         self._tracer = tracer
         self._raft = raft
         self._propagator = TraceContextTextMapPropagator()
@@ -89,14 +98,17 @@ class Traces:
         """See ``Tracer.trace_responses``."""
         return cast("Hub", _TracedHub(hub, self.end_request))
 
-    def end_request(self, id: Id, *, is_error: bool, status: int | None = None) -> None:
+    def end_request(self, id: Id, *, is_error: bool, status: int | None = None, code: int | None = None) -> None:
         """End the span of a request, which now has its response."""
         span = self._requests.pop(id, None)
         if span is None:
             return
         if status is not None:
             span.set_attribute("http.response.status_code", status)
+        if code is not None:
+            span.set_attribute("nacos.error_code", code)
         if is_error:
+            span.set_attribute("error.type", str(status or code))
             span.set_status(_ERROR)
         span.end()
 
@@ -123,7 +135,9 @@ class Traces:
                 handle(request)
                 return
             name, attributes = (
-                _describe_http(request) if isinstance(request, _core.HttpRequest) else _describe_grpc(request)
+                _describe_http(request, self._routes, self._scheme)
+                if isinstance(request, _core.HttpRequest)
+                else _describe_grpc(request, self._routes)
             )
             parent = self._propagator.extract(request.headers)
             span = self._tracer.start_span(name, parent, trace.SpanKind.SERVER, attributes)
@@ -188,15 +202,26 @@ def _keep(spans: OrderedDict[Id, trace.Span], id: Id, span: trace.Span) -> None:
         spans.popitem(last=False)
 
 
-def _describe_http(request: HttpRequest) -> tuple[str, dict[str, str]]:
-    path = request.path[: limits.LOGGED_PATH_CHARACTERS]
-    attributes = {"http.request.method": request.method, "url.path": path, "client.address": request.client_ip}
-    return f"{request.method} {path}", attributes
+def _describe_http(request: HttpRequest, routes: Routes, scheme: str) -> tuple[str, dict[str, str]]:
+    method = request.method if request.method in _METHODS else _OTHER
+    route = request.path if request.path in routes.methods else routes.find_template(request.path) or ""
+    attributes = {
+        "http.request.method": method,
+        "http.route": route,
+        "url.scheme": scheme,
+        "url.path": request.path[: limits.LOGGED_PATH_CHARACTERS],
+        "client.address": request.client_ip,
+    }
+    name = f"{'HTTP' if method == _OTHER else method} {route}".strip()
+    return name, {key: value for key, value in attributes.items() if value}
 
 
-def _describe_grpc(request: GrpcRequest) -> tuple[str, dict[str, str]]:
-    kind = request.type[: limits.LOGGED_PATH_CHARACTERS]
-    return kind, {"rpc.system": "grpc", "rpc.method": kind, "client.address": request.client_ip}
+def _describe_grpc(request: GrpcRequest, routes: Routes) -> tuple[str, dict[str, str]]:
+    attributes = {"rpc.system.name": "grpc", "rpc.method": request.type, "client.address": request.client_ip}
+    if request.type in routes.response_types:
+        return request.type, attributes
+    original = request.type[: limits.LOGGED_PATH_CHARACTERS]
+    return "grpc", attributes | {"rpc.method": _OTHER, "rpc.method_original": original}
 
 
 class _TracedHub:
@@ -236,5 +261,6 @@ class _TracedConnections:
         return is_sent
 
     def reply_grpc(self, connection: int, call: int, type: str, body: bytes) -> None:
-        self._end((connection, call), is_error=not body.startswith(_SUCCESS))
+        code = int(failure[1]) if (failure := _FAILURE.match(body)) else None
+        self._end((connection, call), is_error=code in _SERVER_FAULTS, code=code)
         self._connections.reply_grpc(connection, call, type, body)
