@@ -218,3 +218,18 @@ def test_upload_with_secrets_is_refused_and_one_with_git_loses_it(skills: Api) -
     packed = skills.send("GET", "/version/download", skillName="secrets").content
     with zipfile.ZipFile(io.BytesIO(packed)) as archive:
         assert sorted(archive.namelist()) == sorted(below("secrets", skill("secrets")))
+
+
+def test_application_learns_the_version_without_the_files(skills: Api) -> None:
+    def describe(**more: str) -> Any:
+        return skills.send("GET", "/info", api="client", skillName="polled", **more)
+
+    for version in ("1.0.0", "2.0.0"):
+        data_of(skills.upload(skill("polled", version)))
+        assert describe(version=version).status == 404, "a draft"
+        skills.do("POST", "/submit", skillName="polled")
+    latest, older = data_of(describe()), data_of(describe(version="1.0.0"))
+    assert (latest["version"], latest["enable"], latest["labels"]) == ("2.0.0", True, {"latest": "2.0.0"})
+    assert (latest["frontMatter"]["name"], latest["description"]) == ("polled", "Use when: PDF")
+    assert (older["version"], older["frontMatter"]) == ("1.0.0", None)
+    assert skills.send("GET", "/info", api="client").status == 400

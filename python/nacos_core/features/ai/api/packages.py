@@ -331,4 +331,21 @@ def _declare(kind: PackageKind, path: str, prefix: str) -> list[Endpoint]:
     return [*own, query, search, *declare_lifecycle(kind, path, name_parameter)]
 
 
+class SkillVersion(Parameters):
+    target: Target = named(SKILL, "skillName")
+    version: str = VERSION
+    label: str = LABEL
+
+
+@endpoint(GET("/nacos/v3/client/ai/skills/info"), access="permission", statuses=(404,))
+def describe_skill(call: Call, asked: SkillVersion) -> object:
+    """Return which version of a skill an application would get, without its files."""
+    found = asked.target.get()
+    version = lifecycle.resolve(SKILL, found, asked.version, asked.label)
+    is_shown = version.name == lifecycle.select(SKILL, found).name  # Nacos has no front matter of other versions
+    front_matter = _show_front_matter(asked.target, found) if is_shown else {}
+    state = {"version": version.name, "enable": found.is_enabled, "labels": found.labels}
+    return _show_briefly(found) | state | {"frontMatter": None, "frontMatterTruncated": None} | front_matter
+
+
 ENDPOINTS: Final = [*_declare(SKILL, "/skills", "skill"), *_declare(AGENT_SPEC, "/agentspecs", "agentSpec")]
