@@ -77,6 +77,23 @@ def test_chart_stops_no_pod_that_the_majority_needs(tmp_path: Path, ready: str, 
 
 @pytest.mark.external
 @pytest.mark.parametrize(
+    ("version", "strategy", "refusal"),
+    [
+        ("v1.37.0-gke.1", {"partition": 0, "maxUnavailable": 1}, ""),
+        ("v1.37.0", {"partition": 0}, "repair nacos-core-0 first"),
+        ("v1.37.0", {"partition": 0, "maxUnavailable": 2}, "repair nacos-core-0 first"),
+        ("v1.36.2", {"partition": 0, "maxUnavailable": 1}, "repair nacos-core-0 first"),
+    ],
+)
+def test_upgrade_passes_if_kubernetes_replaces_unready_pods_first(tmp_path: Path, version, strategy, refusal) -> None:
+    answers = objects("nyy") | {"/version": {"major": "1", "minor": version.split(".")[1], "gitVersion": version}}
+    stateful_set = answers["/apis/apps/v1/namespaces/prod/statefulsets/nacos-core"]
+    stateful_set["spec"]["updateStrategy"] = {"rollingUpdate": strategy}
+    check_upgrade(tmp_path, answers, "image.tag=new", refusal)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
     ("last_count", "values", "refusal"),
     [
         ("3", "maintenance=true", "scaled without Helm: add --set replicaCount=5"),

@@ -163,6 +163,8 @@ https
 {{- /*
 Refuse a smaller size at which the remaining pods have no ready majority, and an upgrade that would stop a pod while
 another one is down. Kubernetes replaces pods from the highest number downwards, and ignores those with lower numbers.
+From 1.37 on it replaces unready pods first, unless its gate MaxUnavailableStatefulSet is off. Then the API server adds
+no maxUnavailable to the strategy.
 */ -}}
 {{- define "nacos-core.checkPods" -}}
 {{- $name := include "nacos-core.name" . -}}
@@ -181,7 +183,10 @@ another one is down. Kubernetes replaces pods from the highest number downwards,
 {{- if and (gt $count 0) (lt $count $running) (ge (mul 2 (len $unready)) $count) -}}
 {{- fail (printf "replicaCount=%d would stop all writes, because the remaining pods have no ready majority: repair %s first" $count (join ", " $unready)) -}}
 {{- end -}}
-{{- if and $endangered (not .Values.maintenance) (ne (int .Values.forceRevision) .Release.Revision) -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $strategy := dig "spec" "updateStrategy" "rollingUpdate" (dict "maxUnavailable" 1) $set -}}
+{{- $waits := and (semverCompare ">=1.37.0-0" .Capabilities.KubeVersion.Version) (eq (toString $strategy.maxUnavailable) "1") -}}
+{{- if and $endangered (not $waits) (not .Values.maintenance) (ne (int .Values.forceRevision) .Release.Revision) -}}
 {{- fail (printf "an upgrade can stop a ready pod while another one is down: repair %s first. If this upgrade is the repair, or changes no pod, add --set forceRevision=%d" (join ", " $endangered) .Release.Revision) -}}
 {{- end -}}
 {{- end -}}
