@@ -198,3 +198,43 @@ def test_promotion_gives_the_reader_the_values_of_the_source(data_id, source, ta
     pair = Pair(data_id, StoredContent(source, "text"), StoredContent(target, "text"))
     promoted = pair.copy(pair.choose([])).content
     assert json.dumps(load(promoted), sort_keys=True) == json.dumps(load(source), sort_keys=True)
+
+
+@pytest.mark.parametrize(
+    ("before", "change", "after"),
+    [
+        ("07:00:00", ("at", "08:15"), "08:15:00"),
+        ("2020-01-01T07:00:00Z", ("at", "2021-01-01T08:15+01:00"), "2021-01-01T08:15:00+01:00"),
+        ("[07:00:00]", ItemEdit(key="at", action="add", value="08:15"), "[07:00:00, 08:15:00]"),
+        ("[07:00:00]", ("at", '["07:00:00", "08:15"]'), "[07:00:00, 08:15:00]"),
+    ],
+)
+def test_time_gets_the_seconds_of_toml_1_0(before, change, after):
+    assert edit("toml", f"at = {before}\n", change).content.stored.content == f"at = {after}\n"
+
+
+@pytest.mark.parametrize("newer", ["08:15", '"\\e"', '"\\x41"', "[{ b = 1, }]", "[{ b = 1,\n c = 2 }]"])
+def test_syntax_of_toml_1_1_is_read_but_not_promoted_into_an_older_file(newer):
+    def promote(target):
+        return Pair("a.toml", StoredContent(f"a = {newer}\n", "toml"), StoredContent(target, "toml"), ()).copy(["a"])
+
+    assert newer in promote("t = 09:00\n").content
+    with pytest.raises(Uncertain, match=r"TOML 1\.1"):
+        promote("t = 09:00:00 # 08:15 ,}\ns = '\\e'\n")
+
+
+@pytest.mark.parametrize(
+    ("value", "line"), [("", 'A="" # later'), ("C:\\my data\\", "A=C:\\my data\\ # later")], ids=["empty", "folder"]
+)
+def test_variable_is_written_as_all_versions_of_dotenv_read_it(value, line):
+    assert edit("env", 'A=1 # later\nB="x"\n', ("A", value)).content.stored.content == f'{line}\nB="x"\n'
+
+
+@pytest.mark.parametrize(
+    ("text", "change"),
+    [("A=1\n", ("A", "a #b\\")), ("export A=1\n", ("A", "a\\")), ('A="a\\\\"\nB=1\n', ("B", "a\nb"))],
+    ids=["needs quotes", "for a shell", "a later quote"],
+)
+def test_change_that_older_dotenv_would_misread_is_refused(text, change):
+    with pytest.raises(Uncertain, match="ends with a backslash"):
+        edit("env", text, change)

@@ -5,10 +5,12 @@ import re
 import sys
 from pathlib import Path
 
+import msgspec
 import pytest
 import trio
 
 import nacos_core
+from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter, find_sources
 
 SOURCE = Path(nacos_core.__file__).parent
@@ -54,7 +56,19 @@ def test_only_the_launcher_starts_the_interpreter():
     assert users == {"helper_programs.py", "guarded_file.py"}
 
 
-def test_program_without_limits_runs_its_main():
+def test_program_without_limits_logs_why_it_has_ended(caplog):
     program = HelperProgram("nacos_core.features.accounts.tasks.ldap_process", "the test")
-    ended = trio.run(program.run, b"{}")
-    assert b"missing required field `user`" in ended.stderr
+    assert trio.run(program.run, b'{"horse-battery": 1}').returncode == 1
+    assert "the process for the test ended with code 1: ValidationError in nacos_core.features" in caplog.text
+
+
+def test_kept_process_logs_why_it_has_ended(caplog):
+    async def ask() -> None:
+        program = HelperProgram("nacos_core.formats.keys.key_process", "the test")
+        request = msgspec.msgpack.encode({"type": "horse-battery"})
+        with pytest.raises(ProcessEnded):
+            await KeptProcess(program, trio.lowlevel.open_process, 20).ask(len(request).to_bytes(4) + request)
+
+    trio.run(ask)
+    assert "ended with code 1: ValidationError in nacos_core.formats.keys.key_process, line " in caplog.text
+    assert "horse-battery" not in caplog.text

@@ -1,6 +1,7 @@
 """Reads JSON and TOML into Python values. Libraries do that faster than ``bracket_reader``, but report no places."""
 
 import json
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -37,8 +38,11 @@ def load_json(text: str, read_float: Callable[[str], object] = float) -> Any:
 
 
 def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[str, Any]:
-    """Return the value of TOML. Raise ``Malformed``."""
-    import tomllib
+    """Return the value of TOML 1.1, on each version of Python. Raise ``Malformed``."""
+    if sys.version_info >= (3, 15):
+        import tomllib
+    else:
+        import tomli as tomllib
 
     check_toml_keys(text)
     try:

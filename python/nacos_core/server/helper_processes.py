@@ -16,9 +16,9 @@ MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
 class ProcessEnded(Exception):
     """A process has ended instead of answering."""
 
-    def __init__(self, code: int) -> None:
+    def __init__(self, code: int, errors: bytes) -> None:
         super().__init__(code)
-        self.code = code
+        self.code, self.errors = code, errors
 
 
 class KeptProcess:
@@ -41,6 +41,10 @@ class KeptProcess:
             request = self._program.first_line + request
         try:
             return await _exchange(self._process, request)
+        except ProcessEnded as ended:
+            await self.close()
+            self._program.log_end(ended.code, ended.errors, Limits(self._cpu_seconds, choose_memory_bytes()))
+            raise
         except BaseException:
             await self.close()
             raise
@@ -52,8 +56,8 @@ class KeptProcess:
             process.kill()
             with trio.CancelScope(shield=True):
                 await process.wait()
-                for pipe in (process.stdin, process.stdout):
-                    assert pipe is not None, "both pipes are open"
+                for pipe in (process.stdin, process.stdout, process.stderr):
+                    assert pipe is not None, "the pipes are open"
                     await pipe.aclose()
 
 
@@ -63,17 +67,19 @@ def choose_memory_bytes() -> int:
 
 
 async def _exchange(process: trio.Process, request: bytes) -> bytes:
-    assert process.stdin is not None, "both pipes are open"
+    assert process.stdin is not None, "the pipes are open"
     try:
         await process.stdin.send_all(request)
         head = await _receive(process, LENGTH_BYTES)
         return await _receive(process, int.from_bytes(head, "big"))
     except trio.BrokenResourceError:
-        raise ProcessEnded(await process.wait()) from None
+        assert process.stderr is not None, "the pipes are open"
+        errors = b"".join([each async for each in process.stderr])
+        raise ProcessEnded(await process.wait(), errors) from None
 
 
 async def _receive(process: trio.Process, count: int) -> bytes:
-    assert process.stdout is not None, "both pipes are open"
+    assert process.stdout is not None, "the pipes are open"
     received = bytearray()
     while len(received) < count:
         chunk = await process.stdout.receive_some(count - len(received))

@@ -82,4 +82,6 @@ async def _exchange(process: KeptProcess, request: bytes) -> bytes:
     except ProcessEnded as ended:
         if limit := PLATFORM.explain_exit(ended.code, KEYS_CPU_SECONDS):
             raise ConfigRefused(f"the keys cannot be read: {limit}") from None
-        raise NotReady(f"the process that reads keys ended with code {ended.code}: try again") from None
+        raise NotReady(
+            f"the process that reads keys ended with code {ended.code}, and the log says why: try again"
+        ) from None

@@ -6,7 +6,9 @@ installed. So the node reads the sources at its start, and the process imports t
 The client starts programs too, also where trio is not installed.
 """
 
+import logging
 import re
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -25,8 +27,18 @@ if TYPE_CHECKING:
 
 _PACKAGE: Final = Path(__file__).parents[1]
 _PLATFORMS: Final = "nacos_core.system.platforms"
+_CAUSE: Final = "cause: "
 _LOADER: Final = f"""
-import importlib.util, json, sys
+import importlib.util, json, os, sys
+
+def report(kind, error, trace):
+    while trace.tb_next:
+        trace = trace.tb_next
+    place = f"{{trace.tb_frame.f_globals.get('__name__')}}, line {{trace.tb_lineno}}"
+    text = f": {{error}}" if isinstance(error, (ImportError, OSError)) else ""  # other texts may quote a content
+    os.write(2, f"\\n{_CAUSE}{{kind.__name__}} in {{place}}{{text}}\\n".encode(errors="replace"))
+
+sys.excepthook = report
 main, sources = json.loads(sys.stdin.buffer.readline())
 
 class Loader:
@@ -44,6 +56,7 @@ class Loader:
 sys.meta_path.insert(0, Loader())
 program = importlib.import_module(main)
 if sys.argv[1:]:
+    sys.stderr = None  # nobody reads the pipe before the end, so warnings could fill it
     importlib.import_module("{_PLATFORMS}").PLATFORM.confine(int(sys.argv[2]))
     program.main(float(sys.argv[1]))
 else:
@@ -54,6 +67,8 @@ else:
 _FOR_TYPES: Final = re.compile(r"\nif TYPE_CHECKING:\n(?:    .*\n|\n)*")
 _IMPORT: Final = re.compile(r"from (nacos_core[\w.]*) import (\([^)]*\)|.*)")
 _IMPORTED_NAME: Final = re.compile(r"(?:^|[(,])\s*(\w+)")
+
+_logger = logging.getLogger(__name__)
 
 
 class Limits(NamedTuple):
@@ -89,14 +104,14 @@ class HelperProgram:
 
     async def start(self, open_process: OpenProcess, limits: Limits) -> trio.Process:
         """Start a process for many requests. The caller sends ``first_line`` with the first one."""
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
         return await open_process(self._build_command(limits), **pipes, **PLATFORM.apart_from_terminal)
 
     async def run(self, request: bytes, limits: Limits | None = None) -> subprocess.CompletedProcess[bytes]:
         """Run the program to its end, for a node. Cancellation kills it."""
         import trio
 
-        return await trio.run_process(
+        ended = await trio.run_process(
             self._build_command(limits),
             stdin=self.first_line + request,
             capture_stdout=True,
@@ -105,6 +120,19 @@ class HelperProgram:
             deliver_cancel=_kill,
             **PLATFORM.apart_from_terminal,
         )
+        if ended.returncode:
+            self.log_end(ended.returncode, ended.stderr, limits)
+        return ended
+
+    def log_end(self, code: int, errors: bytes, limits: Limits | None) -> None:
+        """Log why a process has ended without an answer. ``errors`` is its standard error."""
+        lines = errors.decode(errors="replace").splitlines()
+        cause = next((each.removeprefix(_CAUSE) for each in reversed(lines) if each.startswith(_CAUSE)), "")
+        if not cause and code < 0:
+            cause = f"the signal {-code} ({signal.strsignal(-code)})"
+        if limits is not None and (limit := PLATFORM.explain_exit(code, limits.cpu_seconds)):
+            cause = f"{cause}: {limit}" if cause else limit
+        _logger.warning("the process for %s ended with code %d: %s", self._title, code, cause or "it names no cause")
 
     def run_blocking(self, requests: bytes, limits: Limits) -> subprocess.CompletedProcess[bytes]:
         """Run the program to its end, for a command. It stays at the terminal, so Ctrl-C ends both."""

@@ -37,6 +37,7 @@ TESTS = {
     "python-dotenv": "test_run.py test_env_settings.py",
     "pyyaml": "test_settings_files.py",
     "requests": "test_service_calls.py",
+    "tomli": "test_schemas.py",
     "trio": "test_descriptors.py",
     "webencodings": "test_text_files.py",
 }

@@ -9,6 +9,7 @@ from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import hide_pair
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.system.platforms import PLATFORM
 
 
@@ -19,8 +20,10 @@ def _compare(asked: Comparison) -> ComparedKeys:
         if not asked.keys:
             return ComparedKeys(pair.compare(), None, "")
         result = pair.copy(keys := pair.choose(asked.keys))
-    except Uncertain as error:
+    except (Uncertain, Malformed) as error:
         return ComparedKeys([], None, str(error))
+    except RecursionError:
+        return ComparedKeys([], None, TOO_DEEP)
     hidden = hide_pair(target.content, result.content, pair.format, asked.data_id, known=asked.known_secrets)
     promoted = PromotedVersion(result.content, result.is_template, target.type, asked.target_revision, *hidden)
     return ComparedKeys([pair.describe(each) for each in keys], promoted, "")

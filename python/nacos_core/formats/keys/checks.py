@@ -23,6 +23,7 @@ def check_result(
             is_right = wanted is not None and wanted.is_vacant and (wanted.name, wanted.scope) in filled
         if not is_right:
             raise Uncertain(f"{key} would get a wrong value, through an anchor or its layout: edit the text instead")
+    after.check_older_readers(before, {each.key for each in written})
     added = [each.key for each in written if each.key not in before.settings]
     if added:
         _check_profiles(after, added)

@@ -1,7 +1,7 @@
 """The keys of an env file, as python-dotenv reads them."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Self
 
@@ -13,6 +13,9 @@ if TYPE_CHECKING:
     from nacos_core.formats.env_files import Assignment
 
 _ESCAPES: Final = str.maketrans({"\\": "\\\\", '"': '\\"', "\n": "\\n", "\r": "\\r"})
+_FINAL_BACKSLASH: Final = (
+    "a value that ends with a backslash makes python-dotenv before 1.2.3 lose the following variables: leave it out"
+)
 _head = re.compile(r"(?P<export>export[^\S\r\n]++)?(?P<name>'[^']++'|[^=#\s]++)(?:[^\S\r\n]*+(?P<sign>=)[^\S\r\n]*+)?")
 _quoted = re.compile(r"""'(?>[^'\\]++|\\.)*+'|"(?>[^"\\]++|\\.)*+\"""", re.DOTALL)
 _is_name = re.compile(r"[^\W\d][\w.-]*+").fullmatch
@@ -20,6 +23,11 @@ _is_bare = re.compile(r"(?>[\w@%+:,./=-]++|\$\{\w++})*+").fullmatch
 """Shells read these texts in the same way."""
 _defies_single_quotes = re.compile(r"['\r\n]|\\\\|\\\Z|\$\{").search
 """Within them, only python-dotenv reads escapes and fills in ``${NAME}``."""
+_is_folder = re.compile(r"(?! )[\w@%+:,./=()~ \\-]*+").fullmatch
+_older_quoted = re.compile(r"""'(?:\\'|[^'])*'|"(?:\\"|[^"])*\"""")
+"""Before 1.2.3, python-dotenv lets a backslash escape a quote even if it is escaped itself."""
+_before_comment = re.compile(r"[^\S\r\n]++#")
+"""Before 1.2.4, python-dotenv takes a comment directly after ``= `` for the value."""
 
 
 @dataclass(kw_only=True, eq=False)
@@ -67,10 +75,12 @@ class EnvOutline(Outline[_Variable]):
             added.append((last.export if last else "") + source.text[name_start : new.end])
         for setting in (each for each in chosen if each.key in self.settings):
             old, new = self.settings[setting.key].parts[0], setting.parts[0]
+            is_empty = new.name_end < new.start == new.end
+            quotes = '""' if is_empty and _before_comment.match(self.text, old.end) else ""
             if old.start == old.name_end or new.start == new.name_end:  # one of them has no =
-                yield Edit(old.name_end, old.end, source.text[new.name_end : new.end])
+                yield Edit(old.name_end, old.end, source.text[new.name_end : new.end] + quotes)
             else:
-                yield Edit(old.start, old.end, source.text[new.start : new.end])
+                yield Edit(old.start, old.end, source.text[new.start : new.end] + quotes)
         if added:
             yield self.append_lines("\n".join(added))
 
@@ -81,6 +91,10 @@ class EnvOutline(Outline[_Variable]):
             raise Uncertain(f"{name!r} is no name for a variable: use letters, digits and _")
         if not isinstance(single, Single) or single.type == "null" or "\0" in single.text:
             raise Uncertain(f"{name}: a variable has no null: give a text, or remove the key")
+        if single.text.endswith("\\"):  # no quotes can hold it for all versions, and a shell would join two lines
+            if not _is_folder(single.text) or any(each.export for each in self._variables):
+                raise Uncertain(f"{name}: {_FINAL_BACKSLASH}")
+            return self._read_draft(f"{name}={single.text}", scope)
         return self._read_draft(f"{name}={_spell(single.text, self.spell(old)[:1] if old else '')}", scope)
 
     def adapt(self, value: Value) -> Value:
@@ -90,6 +104,20 @@ class EnvOutline(Outline[_Variable]):
     def remove(self, setting: Setting[_Variable]) -> Iterator[Edit]:
         """See ``Outline``."""
         return (self.remove_lines(each.key_start, each.end) for each in setting.parts)
+
+    def check_older_readers(self, before: Self, written: Collection[str]) -> None:
+        """See ``Outline``."""
+        earlier = {each.name for each in before._variables if before._explain_misreading(each)}
+        for each in self._variables:
+            if (each.name in written or each.name not in earlier) and (reason := self._explain_misreading(each)):
+                raise Uncertain(f"{each.name}: {reason}")
+
+    def _explain_misreading(self, variable: _Variable) -> str:
+        text = self.readable
+        if variable.name_end < variable.start == variable.end and _before_comment.match(text, variable.end):
+            return 'python-dotenv before 1.2.4 takes the comment behind an empty value for the value: write it as ""'
+        older = _older_quoted.match(text, variable.start) if variable.start < variable.end else None
+        return _FINAL_BACKSLASH if older and older.end() != variable.end else ""
 
     def list_name_spans(self, setting: Setting[_Variable]) -> Iterator[tuple[int, int]]:
         """See ``Outline``."""

@@ -61,13 +61,13 @@ class Given:
     def read(self, old: Value | None) -> Value:
         """Return the value for a key that has this one now; None stands for a new key."""
         if isinstance(old, list) and self._spelling != "json":
-            return self._outline.adapt(self._read_list())
+            return self._outline.adapt(self._complete(self._read_list(), old))
         value = self._read_named()
         if value is None:
             value = self._read_like(old if isinstance(old, Single) else None)
         if isinstance(value, dict) and (value or old != {}):
             raise Uncertain(f"{self._key}: a value cannot add a section: set each of its keys")
-        return self._outline.adapt(value)
+        return self._outline.adapt(self._complete(value, old) if isinstance(old, list) else value)
 
     def read_item(self, others: Sequence[Value]) -> Value:
         """Return the value for an item beside these."""
@@ -80,7 +80,15 @@ class Given:
             raise Uncertain(f"the items of {self._key} are objects or lists: give this one as JSON")
         else:
             value = self._read_beside(others[-1] if len(kinds) == 1 else None)
-        return value if self._outline.has_json_lists else self._outline.adapt(value)
+        return value if self._outline.has_json_lists else self._outline.adapt(self._complete(value, others))
+
+    def _complete(self, value: Value, others: Sequence[Value]) -> Value:
+        """Return an item, or a list of items, as it is written beside these."""
+        if isinstance(value, list):
+            return [self._complete(each, others) if isinstance(each, Single) else each for each in value]
+        if isinstance(value, Single) and value.type == "text" and others and isinstance(others[0], Single):
+            return Single("text", self._outline.complete(value.text, others[0]), value.tag)
+        return value
 
     def _read_beside(self, other: Value | None) -> Value:
         if not isinstance(other, Single):

@@ -20,6 +20,7 @@ from nacos_core.formats.keys.reversal import revert_keys
 from nacos_core.formats.keys.typed import to_json
 from nacos_core.formats.masking.hiding import hide_pair
 from nacos_core.formats.masking.secret_values import Secret
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
 from nacos_core.system.platforms import PLATFORM
 
@@ -229,6 +230,10 @@ def _encode_answer(asked: _AnyQuestion) -> bytes:
         refusal = str(error)
     except UnicodeEncodeError:
         refusal = "the content has an escape that is not valid Unicode"
+    except Malformed as error:
+        refusal = f"the keys cannot be read: {error}"
+    except RecursionError:
+        refusal = f"the keys cannot be read: {TOO_DEEP}"
     except MemoryError:
         _kept.clear()
         refusal = "the keys cannot be read: it takes too much memory"

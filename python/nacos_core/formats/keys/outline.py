@@ -8,6 +8,7 @@ from typing import ClassVar, Final, NamedTuple, Self, TypeAlias
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.formats.keys.names import is_condition, split_item, split_levels
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.results.keys import KeyType
 
 LINE_END: Final = re.compile(r"\r\n|\r|\n")
@@ -215,6 +216,14 @@ class Outline[P: Part](ABC):
         """Return an editor for the items of a list that has some. With None, the list is written as a whole."""
         return None
 
+    def complete(self, text: str, other: Single) -> str:
+        """Return the text of an item as it is written beside another one."""
+        return text
+
+    def check_older_readers(self, before: Self, written: Collection[str]) -> None:
+        """Raise ``Uncertain`` if older readers of the format misread a written key, or what they could read before."""
+        return
+
     def read_value(self, setting: Setting[P], reveal: Reveal) -> Value:
         """Return the value of a setting, with each single value as ``reveal`` returns it."""
         places = {name: place for part in setting.parts for name, place in part.places.items()}
@@ -256,7 +265,10 @@ class Outline[P: Part](ABC):
         return (found.end(), self.find_line_end(found.end())) if has_comment else None
 
     def _read_draft(self, text: str, scope: str) -> tuple[Self, Setting[P]]:
-        source = type(self)(text, self._replace_references)
+        try:
+            source = type(self)(text, self._replace_references)
+        except Malformed as error:  # its place is in a text that the user never sees
+            raise Uncertain(f"the key cannot be written: {str(error).partition(', at line')[0]}") from None
         (setting,) = source.settings.values()
         setting.scope = scope
         return source, setting

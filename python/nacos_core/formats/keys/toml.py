@@ -1,7 +1,7 @@
 """The keys of TOML. ``tomllib`` decides whether a content is valid, and ``bracket_reader`` finds the places."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Any, Self
 
@@ -21,9 +21,11 @@ from nacos_core.formats.keys.outline import (
 from nacos_core.formats.keys.toml_edits import Table, TableItems, TomlEditor, TomlPart, list_names
 from nacos_core.formats.keys.toml_spelling import (
     Way,
+    add_seconds,
     describe_way,
     find_date_kind,
     keep_date,
+    needs_toml_1_1,
     spell_names,
     spell_tables,
     spell_value,
@@ -65,6 +67,17 @@ class TomlOutline(Outline[TomlPart]):
             is_above = len(way) < len(own) and own[: len(way)] == way
             if header and not pairs and is_above and all(each[: len(way)] != way for each in others):
                 yield self.remove_lines(header.start, header.end)
+
+    def check_older_readers(self, before: Self, written: Collection[str]) -> None:
+        """See ``Outline``."""
+        if needs_toml_1_1(self.readable) and not needs_toml_1_1(before.readable):
+            raise Uncertain(
+                "the change needs TOML 1.1, so readers of 1.0 would refuse the content: edit the text instead"
+            )
+
+    def complete(self, text: str, other: Single) -> str:
+        """Add the seconds to a time."""
+        return add_seconds(text) if other.tag and find_date_kind(text) == other.tag else text
 
     def list_name_spans(self, setting: Setting[TomlPart]) -> Iterator[tuple[int, int]]:
         """See ``Outline``."""

@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from nacos_core.formats.documents import load_toml
 from nacos_core.formats.keys.outline import Single, Uncertain, Value
@@ -18,6 +18,32 @@ _is_bare = re.compile(r"[A-Za-z0-9_-]++").fullmatch
 _is_unambiguous = re.compile(r"""[^\s.\[\]"']++""").fullmatch
 _is_one_date = re.compile(r"[0-9][0-9:.+TtZz -]++").fullmatch
 _level = re.compile(r"""("(?>[^"\\]++|\\.)*+"|'[^']*+'|[^\s.\[\]"']++)(?:\.(?!\Z)|\Z)""")
+_SHORT_TIME: Final = r"(?<![0-9:+-])[0-9]{2}:[0-9]{2}(?!:)"
+_token = re.compile(
+    r'(?P<basic>"""(?>[^"\\]++|\\.|"(?!""(?!")))*+"""|"(?>[^"\\]++|\\.)*+")'
+    r"|'''(?>[^']++|'(?!''(?!')))*+'''|'[^']*+'|#[^\n]*+"
+    rf"|(?P<newer>{_SHORT_TIME}|,[ \t]*+\}})|[\[\]{{}}\n]",
+    re.DOTALL,
+)
+_has_newer_escape = re.compile(r"(?>[^\\]++|\\[^ex])*+\\[ex]").match
+
+
+def needs_toml_1_1(text: str) -> bool:
+    """Return whether readers of TOML 1.0, such as ``tomllib`` before Python 3.15, refuse this valid content."""
+    brackets: list[str] = []
+    for token in _token.finditer(text):
+        if token["newer"] or _has_newer_escape(token["basic"] or "") or (token[0] == "\n" and brackets[-1:] == ["{"]):
+            return True
+        if token[0] in ("[", "{"):
+            brackets.append(token[0])
+        elif token[0] in ("]", "}"):
+            brackets.pop()
+    return False
+
+
+def add_seconds(date: str) -> str:
+    """Return a date or a time as TOML 1.0 spells it."""
+    return re.sub(_SHORT_TIME, r"\g<0>:00", date)
 
 
 def describe_way(way: Way, *, is_item: bool = False) -> str:
@@ -84,7 +110,7 @@ def keep_date(key: str, old: Single, value: Value) -> Value:
         return value
     if find_date_kind(value.text) != old.tag:
         raise Uncertain(f"{key} is a {old.tag}: give one in the same form, or edit the text to change its type")
-    return Single("text", value.text, old.tag)
+    return Single("text", add_seconds(value.text), old.tag)
 
 
 def find_date_kind(text: str) -> str:

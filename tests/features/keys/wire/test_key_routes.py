@@ -54,6 +54,11 @@ def interfere(monkeypatch: pytest.MonkeyPatch, write: Callable[[], Any]) -> None
     monkeypatch.setattr(KeyReader, "ask", ask_and_write)
 
 
+def test_key_with_too_many_levels_is_a_bad_request(team: Team, own: dict[str, Any]) -> None:
+    answer = change(team.ann, {".".join("k" * 51): "1"}, **own)
+    assert (answer.status, "nested too deeply" in answer.text) == (400, True)
+
+
 def test_change_keeps_other_bytes_and_attributes_and_can_be_undone(team: Team, own: dict[str, Any]) -> None:
     changed = done(change(team.ann, {"db.pool": "30", "name": None}, changeMessage="more", **own))
     assert (changed["state"], [each["key"] for each in changed["changes"]]) == ("done", ["db.pool", "name"])

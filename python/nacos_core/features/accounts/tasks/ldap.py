@@ -146,8 +146,7 @@ async def _ask_process(program: HelperProgram, question: Question) -> Answer:
     try:
         return msgspec.json.decode(ended.stdout, type=Answer)
     except DECODING_ERRORS:
-        last_line = ended.stderr.decode(errors="replace").strip().rpartition("\n")[2]
-        return Answer(problem=f"its process ended with status {ended.returncode}: {last_line}")
+        return Answer(problem=f"its process ended with status {ended.returncode}")
 
 
 def _build_question(settings: Settings, login: Password) -> Question:
