@@ -86,7 +86,7 @@ def test_printed_undo_reaches_the_server_of_its_write(prod, staging, monkeypatch
     ("text", "added"),
     [
         ("`nacos-core changes{}` lists them", " --context c"),
-        ("a second person: nacos-core changes show change-3{} (a note)", " --context c"),
+        ("a second person: `nacos-core changes show change-3{}` (a note)", " --context c"),
         ("`nacos-core config gray stop a{}`", " --context c --namespace n --group g"),
         ("`nacos-core value set a --namespace other{}`", " --context c"),
         ("`nacos-core naming drain 10.0.0.1:80{}` covers all", " --context c"),

@@ -20,8 +20,8 @@ def follower() -> Visibility:
     return visibility
 
 
-def report(visibility: Visibility, node_id: str, applied_index: int | None) -> None:
-    visibility.received(node_id, HeartbeatResponse(1, 0, applied_index))
+def report(visibility: Visibility, node_id: str, applied_index: int) -> None:
+    visibility.received(node_id, HeartbeatResponse(1, 0, applied_index, awaited_index=applied_index))
 
 
 def test_entry_is_visible_once_all_members_report_it() -> None:

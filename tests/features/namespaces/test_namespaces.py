@@ -81,7 +81,7 @@ def test_snapshot_of_an_older_version_is_refused(machine: StateMachine) -> None:
 
 def test_default_namespace_is_first_and_cannot_be_changed(machine: StateMachine, service: NamespaceService) -> None:
     apply(machine, CreateNamespace("dev", "Development"))
-    assert [each.id for each in service.all()] == ["public", "dev"]
+    assert [each.namespace for each in service.all()] == ["public", "dev"]
     assert service.find("public") == Namespace("public", "public", "Default Namespace")
     assert service.find(" ").name == "public"
     assert not service.is_created("public")

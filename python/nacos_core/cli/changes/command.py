@@ -104,7 +104,7 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         return
 
     difference = client.changes.diff(id)
-    lines["undo"] = found.obstacle.text if found.obstacle else f"`nacos-core changes undo {id}`"
+    lines["undo"] = found.obstacle.text if found.obstacle else f"nacos-core changes undo {id}"
     out.result(out.merge(found, difference=difference))
     review.print_named(out, lines.items())
     out.text("")

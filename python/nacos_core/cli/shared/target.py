@@ -15,7 +15,7 @@ import click
 from nacos_core.cli.catalog import TOOLS
 from nacos_core.system.platforms import PLATFORM
 
-_COMMAND: Final = re.compile(r"(?<=`)nacos-core [^`]+(?=`)|(?:^|(?<=^  ))nacos-core .+")
+_COMMAND: Final = re.compile(r"(?<=`)nacos-core [^`]+(?=`)|(?:^|(?<=^  )|(?<=^undo: ))nacos-core .+")
 """A command in backticks, or on a line of its own."""
 _PLAIN_WORD: Final = re.compile(r"[\w.:/-]+")
 _LOCAL_TOOLS: Final = ("context", "dev", "restore")

@@ -91,7 +91,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
     printed = new.refused("config", "apply", new.path, "--no-check")
     for each in ("dev", "prod"):
         remedy = f"nacos-core value set db.password --secret --namespace {each} --server http://"
-        assert f"{each}/db.password is missing: {remedy}" in printed
+        assert f"{each}/db.password is missing: `{remedy}" in printed
     assert len(json.loads(new.run("config", "plan", new.path, "--json", "--no-check").out)["missingSecrets"]) == 2
     new.set_secrets()
     assert "Applied as change-" in new.ok("config", "apply", new.path), "the mask is too short for the schema"

@@ -75,7 +75,7 @@ class Case:
         """Return all that a write may change."""
         releases = [(each.release.name, each.version.content) for each in self.client.gray.list(self.name, group=GROUP)]
         value = self.client.values.get(self.value).value
-        return self.stored(), value.value, value.shared_with, releases
+        return self.stored(), value.text, value.shared_with, releases
 
     def start_gray(self, name="percent", **terms):
         return self.client.gray.start(self.name, self.text(30), group=GROUP, percent=5, name=name, values=True, **terms)
