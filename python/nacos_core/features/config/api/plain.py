@@ -1,4 +1,9 @@
-"""Plain publications, whose commands the core has built. They go to the log in batches."""
+"""Plain publications, whose commands the core has built. They go to the log in batches.
+
+Such a publication has a content and perhaps a type. Its configuration is no template, is not encrypted, and has neither
+a schema nor a gray release (``serve/routing/publications.rs``). A node whose steps must see each write, as for
+validation or traces, takes none. A node without a cluster answers once it has applied a batch, and notifies afterwards.
+"""
 
 from functools import partial
 
