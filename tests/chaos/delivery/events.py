@@ -30,7 +30,7 @@ def _apply(site: Site, *options: str) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for file, content in site.expect(next(site.versions)).items():
         (folder / file).write_text(content)
-    site.command("config", "apply", "git", *options)
+    site.command("config", "apply", "git", "--force", *options)  # other events write on the server
 
 
 def apply(site: Site) -> Iterator[None]:
