@@ -367,9 +367,10 @@ def test_cancelled_python_is_named_by_another_member():
         cluster.advance(seconds=1)
         cluster.restart(2)
         cluster.kill(0)
-        connect(2)
+        client = connect(2)
         for _ in range(9):
             cluster.advance(seconds=1)
+            client.call("HealthCheckRequest", {})
         with nacos_core.connect(cluster[1].address) as operator:
             assert [each.cause for each in operator.cluster.overview().stale_clients] == ["stopped-listening"]
 
@@ -388,6 +389,20 @@ def test_python_without_listeners_is_not_named(site):
     site.hear(reconnected := site.connect(PYTHON, application="reader"), 1)
     site.connect(PYTHON).call("ConfigQueryRequest", phrases.config("a"))  # a new process beside the one that listened
     assert site.hear(reconnected, 10) == site.named() == []
+
+
+@pytest.mark.parametrize("name", ["site", "locked"])
+def test_abandoned_connection_of_python_is_not_named(request, name):
+    """A sound client leaves it behind if it connects twice. It responds to pushes, and sends no health checks."""
+    listen_once(site := request.getfixturevalue(name))
+    site.node.clock.on_skip = lambda _: None  # it would move the time of each last message
+    (abandoned := site.connect(PYTHON)).acknowledges = False  # which would also keep it alive
+    for _ in range(4):
+        site.node.advance(seconds=3)
+        abandoned.send("NotifySubscriberResponse", {"resultCode": 200, "requestId": "1"})
+        assert site.named() == []  # after which the node has read the response
+    site.hear(abandoned, 1)
+    assert site.named() == [("stopped-listening",)]
 
 
 def test_silent_python_gets_a_chance_to_prove_that_it_listens(site):

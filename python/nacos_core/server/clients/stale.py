@@ -104,7 +104,7 @@ def _find_unwoken(pushes: Pushes, now: float, now_ms: int) -> list[tuple[Arrival
     """Return the connections that may have unknown listeners, each with its most certain cause and that text."""
     reconnections, before = pushes.reconnections, now - BEHIND_SECONDS
     found: dict[int, tuple[Arrival, str, str]] = {}
-    for each in reconnections.cancellations.find_cancelled(before, now_ms):
+    for each in reconnections.cancellations.find_cancelled(now, before, now_ms):
         found[each.connection] = (each, "stopped-listening", _TEXTS["stopped-listening"])
     for each in reconnections.find_unwoken(now):
         found.setdefault(each.connection, (each, *_explain(each)))

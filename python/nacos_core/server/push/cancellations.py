@@ -2,6 +2,9 @@
 
 On each later connection, such a client looks like one that never had listeners. Only its past tells them apart. So the
 members remember the origins whose connections have listened, through restarts and for each other.
+
+A sound client that connects twice can leave one connection open, and use only the other. The abandoned one still responds
+to pushes, but never sends anything by itself. A connection in use sends a health check every 5 s.
 """
 
 import hashlib
@@ -25,6 +28,8 @@ REMEMBERED_MS: Final = 7 * 86_400_000
 """After this time, the address may belong to another program."""
 _RENEWAL_MS: Final = 86_400_000
 _RENEWAL_SCAN_SECONDS: Final = 3600.0
+_RESPONSE_SECONDS: Final = 1.0
+"""Python may hear of a response this long after the core."""
 
 
 class ListeningOrigins:
@@ -68,6 +73,10 @@ class ListeningOrigins:
         return {origin: self.times.get(origin, 0) for origin in origins}
 
 
+class _Activity(msgspec.Struct, rename="camel"):
+    last_updated_time: int
+
+
 class _Unheard(msgspec.Struct):
     """A connection that has not listened yet."""
 
@@ -76,13 +85,17 @@ class _Unheard(msgspec.Struct):
     is_suspect: bool = False
     """It belongs to a client that has reconnected, and not to a new process."""
     is_probed: bool = False
+    responded_ms: int = 0
+    """Messages up to this time prove no use."""
+    used_at: float = inf
+    """When it was first seen to send a message by itself."""
 
 
 class Cancellations:
     """The connections of these clients to this node."""
 
     def __init__(self, hub: Hub) -> None:
-        self._connections = hub.connections
+        self._connections, self._naming = hub.connections, hub.naming
         self.origins = ListeningOrigins()
         self._unheard: dict[int, _Unheard] = {}
         self._listening: dict[int, str] = {}
@@ -108,7 +121,26 @@ class Cancellations:
             has_replaced = self._closed_at.get(unheard.origin, -inf) >= arrival.since
             unheard.is_suspect = has_replaced or not self._connections.has_asked(arrival.connection)
             if unheard.is_suspect:
+                unheard.responded_ms = self._find_last_message_ms(unheard)
                 self.origins.ask_about(unheard.origin)
+
+    def note_response(self, connection: int, now: float) -> None:
+        """Handle the response to any push, which is no sign of use."""
+        if (unheard := self._unheard.get(connection)) and now < unheard.used_at + _RESPONSE_SECONDS:
+            unheard.responded_ms, unheard.used_at = self._find_last_message_ms(unheard), inf
+
+    def seems_abandoned(self, connection: int, now: float) -> bool:
+        """Return whether a suspect has only responded so far."""
+        unheard = self._unheard.get(connection)
+        if unheard is None or not unheard.is_suspect or unheard.used_at < inf:
+            return False
+        if self._connections.has_asked(connection) or self._find_last_message_ms(unheard) > unheard.responded_ms:
+            unheard.used_at = now
+        return unheard.used_at == inf
+
+    def _find_last_message_ms(self, unheard: _Unheard) -> int:
+        summary = self._naming.client_summary(unheard.arrival.client_id)
+        return 0 if summary is None else msgspec.json.decode(summary, type=_Activity).last_updated_time
 
     def forget_closed(self, before: float) -> None:
         """Forget the connections that were closed before all unjudged ones began."""
@@ -121,19 +153,23 @@ class Cancellations:
             if self._connections.count_listened(connection):
                 self._listening[connection] = self._unheard.pop(connection).origin
                 self.origins.note(unheard.origin, now_ms)
-            elif unheard.is_suspect and not unheard.is_probed and self.origins.has_listened(unheard.origin, now_ms):
-                unheard.is_probed = True
-                to_probe.append(unheard.arrival)
+            elif unheard.is_suspect and self.origins.has_listened(unheard.origin, now_ms):
+                self.seems_abandoned(connection, now)  # before a response hides its health check
+                if not unheard.is_probed:
+                    unheard.is_probed = True
+                    to_probe.append(unheard.arrival)
         if now >= self._renewed_at + _RENEWAL_SCAN_SECONDS:
             self._renewed_at = now
             for origin in self._listening.values():
                 self.origins.note(origin, now_ms)
         return to_probe
 
-    def find_cancelled(self, before: float, now_ms: int) -> Iterator[Arrival]:
+    def find_cancelled(self, now: float, before: float, now_ms: int) -> Iterator[Arrival]:
         """Yield the connections from before that time whose clients had listeners, and have not sent them."""
         for connection, unheard in self._unheard.items():
             is_overdue = unheard.is_suspect and unheard.arrival.since <= before
             should_listen = is_overdue and self.origins.has_listened(unheard.origin, now_ms)
-            if should_listen and not self._connections.count_listened(connection):
+            if should_listen and not (
+                self._connections.count_listened(connection) or self.seems_abandoned(connection, now)
+            ):
                 yield unheard.arrival

@@ -268,7 +268,7 @@ class Pushes:
         if self._observer is not None:
             self._observer.push_acknowledged(event.connection, event.request_id, succeeded=event.succeeded)
         answer, now = (event.connection, event.request_id, event.succeeded), trio.current_time()
-        if self.reconnections.record_response(event.connection, event.request_id):
+        if self.reconnections.record_response(event.connection, event.request_id, now):
             self._remind_soon()
         elif not self._hub.connections.acknowledge_push(*answer, self._wall_clock()):
             _ = self._service_watches.record_response(*answer, now) or self._config_watches.record_response(

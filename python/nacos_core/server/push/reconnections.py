@@ -91,13 +91,14 @@ class Reconnections:
                     self._waiting.setdefault(namespace, OrderedDict()).update(idle)
         return bool(self._waiting)
 
-    def record_response(self, connection: int, request_id: int) -> bool:
+    def record_response(self, connection: int, request_id: int, now: float) -> bool:
         """Handle an acknowledgement. Return whether it belongs to a notification that woke a Go client.
 
         Go 2 acknowledges only its own configurations, and may then drop the notification. As a listener, it is
         reminded. Go 3 acknowledges all, whatever version it reports. So only an acknowledgement counts that follows an
         ignored decoy.
         """
+        self.cancellations.note_response(connection, now)
         key, arrival = self._awaited.pop((connection, request_id), None), self._doubtful.get(connection)
         if arrival is not None and request_id == arrival.decoy_id:
             arrival.acknowledges_all = True
@@ -145,7 +146,9 @@ class Reconnections:
                     yield each
             elif not each.seems_sound:
                 is_incomplete = each.habit.always_forgets and (each.needs_namespace or each.is_beyond_limit)
-                if is_incomplete or not self._can_wake(each):
+                if is_incomplete or not (
+                    self._can_wake(each) or self.cancellations.seems_abandoned(each.connection, now)
+                ):
                     yield each
 
     def find_backlogs(self, now: float, before: float) -> Iterator[Arrival]:
