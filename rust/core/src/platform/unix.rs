@@ -1,12 +1,11 @@
 //! Sockets and files on Linux and macOS.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd, RawFd};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use rustix::net::SendFlags;
 
@@ -115,16 +114,16 @@ pub(crate) fn open_private(path: &Path, create: bool) -> io::Result<File> {
 /// Open or create a file with an advisory lock. Return `None` if it is locked already.
 pub(crate) fn open_locked(path: &Path) -> io::Result<Option<File>> {
     let file = open_private(path, true)?;
-    match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+    match file.try_lock() {
         Ok(()) => Ok(Some(file)),
-        Err(Errno::WOULDBLOCK) => Ok(None),
-        Err(error) => Err(error.into()),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(error),
     }
 }
 
 /// Release the lock, even if a forked process has inherited the file.
 pub(crate) fn unlock(file: &File) {
-    let _ = flock(file, FlockOperation::Unlock);
+    let _ = file.unlock();
 }
 
 pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {

@@ -113,10 +113,7 @@ impl<const BYTES_MAX: usize> Refusals<BYTES_MAX> {
 }
 
 pub(super) fn shorten(text: &str) -> &str {
-    if text.len() <= REFUSAL_TEXT_BYTES_MAX {
-        return text;
-    }
-    (0..=REFUSAL_TEXT_BYTES_MAX).rev().find_map(|end| text.get(..end)).unwrap_or_default()
+    &text[..text.floor_char_boundary(REFUSAL_TEXT_BYTES_MAX)]
 }
 
 #[cfg(test)]
