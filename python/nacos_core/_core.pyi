@@ -1139,6 +1139,10 @@ class Naming:
         """
     def responsible_counts(self) -> tuple[int, int]:
         """Return the number of publishers that this node owns, and of their instances. This scans all publishers."""
+    def note_refused_beat(self, service: tuple[str, str, str], address: tuple[str, int], cause: str) -> None:
+        """Note why a member has refused a heartbeat. The history has the cause if no later one is accepted."""
+    def has_beating(self, service: tuple[str, str, str], address: tuple[str, int]) -> bool:
+        """Return whether an address has an instance that lives by heartbeats."""
     def expire(self, now_ms: int) -> tuple[int, int, bool]:
         """Apply heartbeat timeouts to a limited number of instances.
 
@@ -1529,7 +1533,9 @@ class Distro:
     def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
         """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
     def set_ended(self, node_ids: Sequence[str]) -> None:
-        """Report the members whose processes have ended. Clients may deregister their instances without a majority."""
+        """Report the members that count as ended. Clients of this node may deregister their instances."""
+    def note_answer(self, node_id: str, incarnation: int) -> None:
+        """Report that an owner has answered, so that no earlier deregistration counts against it."""
     def set_sites(
         self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
     ) -> None:
@@ -1679,6 +1685,11 @@ class Access:
         """Revoke the tokens with these labels, and stop pushes to their connections until they show another login."""
     def note_login(self, connection: int, user: str | None, label: str) -> None:
         """Remember the login of a gRPC request that was accepted for `user`, or else refused."""
+    def list_keepers(self, now_ms: int) -> list[tuple[list[str], str, str, bool]]:
+        """Return the services with instances whose heartbeats have lately come to this node, once for each login.
+
+        Each has the user, the label of its login (empty without a token), and whether it may still write the service.
+        """
     def list_logins(self, namespace: str, place: int, count: int) -> tuple[int | None, list[tuple[list[str], bool]]]:
         """Return the logins of `count` clients, in pages like `note_standing`.
 

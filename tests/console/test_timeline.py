@@ -162,12 +162,12 @@ def test_failed_instance_comes_first_among_hundreds(node: NodeProcess, open_view
         assert is_within_the_screen(page)
 
 
-def show_events(node: NodeProcess, open_view: OpenView, *events: tuple[int, str, str]) -> Page:
+def show_events(node: NodeProcess, open_view: OpenView, *events: tuple[int, str, str], detail: str = "") -> Page:
     """Open a timeline whose only instance has these events: seconds after a real change, kind and reason."""
     namespace = phrases.unique("timed")
     publish(node, namespace, "orders.yaml")
     [change] = User(node.port, "").do("GET", "/nacos/v3/console/change/list", namespaceId=namespace)["changes"]
-    instance = {"ip": "10.0.0.7", "port": 80, "clusterName": "DEFAULT", "detail": "", "client": "", "member": ""}
+    instance = {"ip": "10.0.0.7", "port": 80, "clusterName": "DEFAULT", "detail": detail, "client": "", "member": ""}
     rows = [instance | {"time": change["time"] + 1000 * at, "kind": kind, "reason": why} for at, kind, why in events]
     config = {"namespaceId": namespace, "groupName": "G", "dataId": "orders.yaml"}
     history = {"events": rows[::-1], "totalCount": len(rows), "completeSince": change["time"] - 3_600_000}
@@ -186,6 +186,11 @@ def show_events(node: NodeProcess, open_view: OpenView, *events: tuple[int, str,
 
 ARRIVAL = (-600, "arrived", "registered")
 CLOSED = ("left", "connection-closed")
+
+
+def test_refused_heartbeats_have_their_cause(node: NodeProcess, open_view: OpenView) -> None:
+    page = show_events(node, open_view, (16, "left", "heartbeats-refused"), detail="password")
+    expect(lines(page, "Events").last).to_contain_text("Heartbeats refused (the password has changed)")
 
 
 def test_delay_is_in_words_and_to_scale(node: NodeProcess, open_view: OpenView) -> None:

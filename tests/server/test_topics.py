@@ -17,7 +17,7 @@ from nacos_core.consensus.membership.topics import JsonAnswer
 from nacos_core.features.access import api as access
 from nacos_core.features.access.sightings import MemberPart
 from nacos_core.features.accounts import login_report
-from nacos_core.features.accounts.api import details, revocations, rotation
+from nacos_core.features.accounts.api import details, lost_instances, revocations, rotation
 from nacos_core.features.accounts.tasks import protection
 from nacos_core.features.ai.api import endpoints as mcp
 from nacos_core.features.audit import api as audit
@@ -153,6 +153,7 @@ CASES = [
     in_json(login_report.SETTING_TOPIC, "administrator-setting", ("f", '"f"'), (False, "false")),
     in_json(login_report.FORMER_TOPIC, "administrator-former", ("f", '"f"'), (True, "true")),
     in_json(revocations.APPLIED_TOPIC, "has-applied", (7, "7"), (False, "false")),
+    in_json(lost_instances.ENDANGERED_TOPIC, "endangered-services", (None, "null"), (([KEY], []), f"[{JSON_KEYS},[]]")),
     in_json(protection.AUTHENTICATION_TOPIC, "has-authentication", (None, "null"), (False, "false")),
     in_json(
         login_report.LOGINS_TOPIC,
@@ -234,6 +235,12 @@ CASES = [
     ),
     in_json(naming.ACTIVITIES, "service-activities", (1, "1"), ([(KEY, 2, {"r": 3})], '[[["n","g","x"],2,{"r":3}]]')),
     in_json(naming.EVENTS_OF_SERVICES, "service-events", ([KEY], JSON_KEYS), ([PART], f"[{JSON_PART}]")),
+    in_json(
+        naming.REFUSED_BEATS,
+        "refused-beats",
+        ([naming.RefusedBeat(KEY, naming.Address("ip", 80), "key")], f'[[{JSON_KEY},["ip",80],"key"]]'),
+        (True, "true"),
+    ),
     in_json(naming.SERVICES_AT, "services-at", (naming.Address(ip="ip", port=80), '["ip",80]'), ([KEY], JSON_KEYS)),
     in_json(
         naming.NEIGHBOURS,

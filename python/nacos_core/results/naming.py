@@ -22,12 +22,29 @@ _REASONS: Final = {
     "connection-dropped": "connection closed by the server",
     "not-returned": "did not register at another member",
     "heartbeats-missed": "heartbeats missed",
+    "heartbeats-refused": "heartbeats refused",
     "check-failed": "check failed",
     "check-passed": "check passed",
     "member-lost": "member lost",
     "member-returned": "member returned",
 }
 """The reasons whose name does not read as words."""
+_CAUSES: Final = {
+    "password": "the password has changed",
+    "key": "the signing key has changed",
+    "expired": "the login has expired",
+    "disabled": "the user is disabled",
+    "access-token": "the access token has expired",
+    "login": "no valid login",
+    "permission": "no right to write the service",
+    "refused": "connection refused",
+    "unreachable": "no connection",
+    "timeout": "no answer in time",
+    "closed": "closed without an answer",
+    "not-http": "the answer is not HTTP",
+    "no-port": "no port to check",
+}
+"""The details of refused heartbeats and of failed checks."""
 
 
 class Event(msgspec.Struct, rename="camel", kw_only=True):
@@ -42,7 +59,7 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
     reason: str
     """See the table of reasons in the reference."""
     detail: str
-    """The user or the member that the reason refers to."""
+    """The user or the member that the reason refers to, or the cause of a refusal or a failed check."""
     client: str = ""
     """Address and version of the client that has caused it, if any."""
     member: str = ""
@@ -64,6 +81,8 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
             return "omitted from its batch" if self.kind == "left" else "set by its client"
         if not self.detail:
             return words
+        if self.reason in ("heartbeats-refused", "check-failed"):
+            return f"{words}: {_CAUSES.get(self.detail, self.detail)}"
         return f"{words} by {self.detail}" if self.reason == "drained" else f"{words} {self.detail}"
 
 

@@ -68,6 +68,9 @@ class Guard(Protocol):
     def note_ended_login(self, request: Request) -> bool:
         """Note for the reports that a refused request has a login that has ended. Return False if it has none."""
 
+    def find_end_cause(self, request: HttpRequest) -> str | None:
+        """Return why the login of a refused request has ended; None if it is not known as a former one."""
+
 
 class Auditor(Protocol):
     """Records what authenticated users do."""
@@ -124,6 +127,8 @@ class Context(msgspec.Struct, kw_only=True):
     """The objects that features keep for their handlers, by class."""
     withholders: dict[str, Callable[[Request, Key], bool]] = {}
     """By group: tells whether the past of a configuration is hidden from a user who has the permission for it."""
+    refusal_watchers: list[Callable[[HttpRequest], None]] = []
+    """Each gets the requests that lack a login or a right."""
     actions_count: int = 0
 
     def name_action(self) -> str:
@@ -148,7 +153,10 @@ class Context(msgspec.Struct, kw_only=True):
             self.auditor.note_attempt(request, "login.failed" if failure else "login", user, f"user {user}", failure)
 
     def note_refusal(self, request: Request, reason: str) -> None:
-        """Record in the audit log that a request lacks a login or a right."""
+        """Record in the audit log that a request lacks a login or a right, and tell the watchers."""
+        if isinstance(request, HttpRequest):
+            for watch in self.refusal_watchers:
+                watch(request)
         if self.authenticator is not None and self.auditor is not None:
             name = f"{request.method} {request.path}" if isinstance(request, HttpRequest) else request.type
             self.auditor.note_attempt(

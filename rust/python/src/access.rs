@@ -137,6 +137,10 @@ impl Access {
         self.lock().note_login(connection, user, label);
     }
 
+    fn list_keepers(&self, now_ms: u64) -> Vec<([String; 3], String, String, bool)> {
+        self.lock().list_keepers(now_ms)
+    }
+
     fn list_logins(&self, namespace: &str, place: u64, count: usize) -> (Option<u64>, Vec<LoginRow>) {
         self.lock().list_logins(namespace, place, count)
     }

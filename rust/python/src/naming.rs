@@ -274,6 +274,14 @@ impl Naming {
         self.lock().registry_mut().set_nearest(borrowed);
     }
 
+    fn note_refused_beat(&self, service: (&str, &str, &str), address: (&str, u16), cause: &str) {
+        self.lock().registry_mut().note_refused_beat(service, address, cause);
+    }
+
+    fn has_beating(&self, service: (&str, &str, &str), address: (&str, u16)) -> bool {
+        self.lock().registry().has_beating(service, address)
+    }
+
     fn expire(&self, now_ms: u64) -> (usize, usize, bool) {
         let expired = self.lock().registry_mut().expire(now_ms, true);
         (expired.unhealthy, expired.removed, expired.more)

@@ -121,6 +121,31 @@ def run(test: Callable[[], Any]) -> None:
     trio.run(test, clock=trio.testing.MockClock(autojump_threshold=0))
 
 
+@pytest.mark.parametrize(
+    ("answer", "cause"),
+    [
+        (b"HTTP/1.1 404 Not Found\r\n\r\n", "HTTP 404"),
+        (b"HTTP/1.1 503\r\n\r\n", "HTTP 503"),
+        (b"SSH-2.0 secret\r\n", "not-http"),
+        (b"", "timeout"),
+        (ConnectionRefusedError, "refused"),
+        (None, "unreachable"),
+    ],
+)
+def test_history_says_why_a_check_has_failed(answer: bytes | type[OSError] | None, cause: str) -> None:
+    async def main() -> None:
+        world = World()
+        world.register(1)
+        world.set_checker({"type": "HTTP", "path": "/health"})
+        world.hosts.answers[1] = answer
+        async with world.running():
+            await trio.sleep(40)
+        events = msgspec.json.decode(world.hub.history.events(SERVICE, None, None, 0, 1))["events"]
+        assert [(each["reason"], each["detail"]) for each in events] == [("check-failed", cause)]
+
+    run(main)
+
+
 def test_instance_goes_down_and_recovers() -> None:
     async def main() -> None:
         world = World()

@@ -26,6 +26,7 @@ const REASONS: Record<string, Name> = {
   "connection-dropped": "connectionDropped",
   "not-returned": "notReturned",
   "heartbeats-missed": "heartbeatsMissed",
+  "heartbeats-refused": "heartbeatsRefused",
   "heartbeat": "heartbeat",
   "check-failed": "checkFailed",
   "check-passed": "checkPassed",
@@ -33,6 +34,23 @@ const REASONS: Record<string, Name> = {
   "drained": "drained",
   "member-lost": "memberLost",
   "member-returned": "memberReturned",
+};
+
+/** The details of refused heartbeats and of failed checks. */
+const CAUSES: Record<string, Name> = {
+  "password": "causePassword",
+  "key": "causeKey",
+  "expired": "causeExpired",
+  "disabled": "causeDisabled",
+  "access-token": "causeAccessToken",
+  "login": "causeLogin",
+  "permission": "causePermission",
+  "refused": "causeRefused",
+  "unreachable": "causeUnreachable",
+  "timeout": "causeTimeout",
+  "closed": "causeClosed",
+  "not-http": "causeNotHttp",
+  "no-port": "causeNoPort",
 };
 
 const INTENDED = ["deregistered", "operator", "drained"];
@@ -49,7 +67,8 @@ export function describeKind(kind: string): string {
 
 export function describeReason(reason: string, detail = ""): string {
   const text = describe(REASONS, reason);
-  return detail ? `${text} (${detail})` : text;
+  const isCause = reason === "heartbeats-refused" || reason === "check-failed";
+  return detail ? `${text} (${isCause ? describe(CAUSES, detail) : detail})` : text;
 }
 
 /** Return whether an instance was lost although neither its client nor a person wanted that. */

@@ -113,6 +113,8 @@ class SetHealth(_Change, frozen=True, tag="instance.health"):
     healthy: bool
     operator: str | msgspec.UnsetType = msgspec.UNSET
     """The user who has set it, for the history of instances. Unset: a health check."""
+    cause: str | msgspec.UnsetType = msgspec.UNSET
+    """Why the check has failed, for that history too."""
 
 
 class Expire(_Change, frozen=True, tag="expire"):

@@ -44,7 +44,8 @@ from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.list_sizes import ListSizes
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
-from nacos_core.features.naming.topics import UNCHECKED
+from nacos_core.features.naming.tasks.refused_beats import RefusedBeats
+from nacos_core.features.naming.topics import REFUSED_BEATS, UNCHECKED
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -73,6 +74,9 @@ def _open(host: Host) -> None:
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
     host.hub.naming.set_admission(host.settings.metadata_max_length)
     context.cluster_query.answer(DRAIN, partial(drain.answer_member, context))
+    refused = host.keep(RefusedBeats(context))
+    context.refusal_watchers.append(refused.note)
+    context.cluster_query.answer(REFUSED_BEATS, refused.learn)
     if reach := host.keep(_find_reach(host.settings)):
         checks = HealthChecks(
             hub=host.hub,
@@ -103,6 +107,8 @@ async def _start(host: Host) -> None:
         measure_lists=context.own(ListSizes).measure,
     )
     host.keep_running("beats", beats)
+    if host.settings.auth:
+        host.keep_running("refused beats", context.own(RefusedBeats).run)
     host.keep_running("history of instances", context.own(HistoryKeeper).gather)
     host.keep_running("file of the history", context.own(HistoryKeeper).run)
     host.keep_running("states of services", partial(watch_conditions, host))

@@ -228,6 +228,12 @@ def http_verdict(status_line: bytes) -> CheckResult:
             return CheckResult.FAILED_DEFINITELY
 
 
+def name_status(status_line: bytes) -> str:
+    """Return the cause of a failed HTTP check. It quotes nothing else, because any server may have answered."""
+    found = re.match(rb"HTTP/1\.\d (\d{3})\b", status_line)
+    return f"HTTP {found[1].decode()}" if found else "not-http" if status_line else "closed"
+
+
 def _without_controls(path: str) -> str:
     return "".join(character for character in path if character >= " " and character != "\x7f")
 

@@ -68,9 +68,10 @@ def merge(parts: Mapping[str, Part]) -> list[Recorded]:
     newer: dict[tuple[object, ...], Recorded] = {}
     merged = []
     for event in events:
-        name = event.service, event.ip, event.port, event.cluster, event.kind, event.reason, event.detail
+        detail = "" if event.reason == "check-failed" else event.detail  # members of 0.7.0 have no cause
+        name = event.service, event.ip, event.port, event.cluster, event.kind, event.reason, detail
         if (twin := newer.get(name)) is not None and _is_same(twin, event):
-            twin.member = ""
+            twin.member, twin.detail = "", twin.detail or event.detail
         else:
             newer[name] = event
             merged.append(event)

@@ -41,6 +41,14 @@ class Address(NamedTuple):
     port: int
 
 
+class RefusedBeat(NamedTuple):
+    """A heartbeat that a member has refused."""
+
+    service: Key
+    address: Address
+    cause: str
+
+
 class ConfigsQuestion(NamedTuple):
     """Asks which configurations the clients of a service, and the clients at some addresses, listen to."""
 
@@ -55,6 +63,7 @@ ACTIVITIES: Final = json_topic("service-activities", int, list[Activity])
 EVENTS_OF_SERVICES: Final = json_topic("service-events", list[Key], list[Part])
 """The answer has the parts of the first services, as many as fit into a message."""
 SERVICES_AT: Final = json_topic("services-at", Address, list[Key])
+REFUSED_BEATS: Final = json_topic("refused-beats", list[RefusedBeat], bool)
 NEIGHBOURS: Final = json_topic("neighbours", KEY_TYPE, NeighboursAnswer)
 SERVICE_CONFIGS: Final = json_topic("service-configs", ConfigsQuestion, list[Key])
 UNCHECKED: Final = json_topic("unchecked-instances", tuple[str, str], list[UncheckedInstance])

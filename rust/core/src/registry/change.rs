@@ -84,6 +84,9 @@ pub enum MetadataChange {
         healthy: bool,
         /// The user who has set it; `None` for a health check.
         operator: Option<String>,
+        /// Why the check has failed. Only the history of instances has it, so older releases may ignore it.
+        #[serde(default)]
+        cause: String,
     },
     /// Remove the metadata of services and instances that no longer exist.
     #[serde(rename = "expire")]
@@ -96,7 +99,7 @@ impl MetadataChange {
         match self {
             Self::SetHealth { operator: Some(operator), .. } => (Reason::Operator, operator.clone()),
             Self::SetHealth { healthy: true, .. } => (Reason::CheckPassed, String::new()),
-            Self::SetHealth { healthy: false, .. } => (Reason::CheckFailed, String::new()),
+            Self::SetHealth { healthy: false, cause, .. } => (Reason::CheckFailed, cause.clone()),
             _ => (Reason::Operator, String::new()),
         }
     }

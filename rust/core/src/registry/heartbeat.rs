@@ -82,6 +82,30 @@ impl Registry {
         slot != NO_SLOT && now_ms.saturating_sub(self.beats.get(slot).since_ms) < interval_ms.saturating_mul(7) / 4
     }
 
+    /// Note why a member has refused a heartbeat of an address, if this node waits for its heartbeats.
+    pub fn note_refused_beat(&mut self, key: KeyParts<'_>, (ip, port): (&str, u16), cause: &str) {
+        let Some(link) = self.find_publication(PublisherRef::Address(ip, port, true), key) else { return };
+        if let Some(since_ms) = self.beaten_ms(link) {
+            self.refused_beats.insert(link, (since_ms, cause.into()));
+        }
+    }
+
+    /// Return whether an address has an instance that lives by heartbeats.
+    pub fn has_beating(&self, key: KeyParts<'_>, (ip, port): (&str, u16)) -> bool {
+        self.find_publication(PublisherRef::Address(ip, port, true), key).is_some()
+    }
+
+    /// Return the cause of a refusal after the last accepted heartbeat.
+    fn find_refusal(&self, link: u32) -> Option<&str> {
+        let (since_ms, cause) = self.refused_beats.get(&link)?;
+        (self.beaten_ms(link) == Some(*since_ms)).then_some(cause)
+    }
+
+    fn beaten_ms(&self, link: u32) -> Option<u64> {
+        let slot = self.publications.get(link).value.beat;
+        (slot != NO_SLOT).then(|| self.beats.get(slot).since_ms)
+    }
+
     fn known_beat(&self, link: u32) -> Beat {
         self.heartbeat_source(link).map_or(Beat::Unknown, |(_, metadata)| Beat::Known {
             interval_ms: metadata.own_beat_interval_ms().unwrap_or(self.client_timing.beat_interval_ms),
@@ -101,7 +125,8 @@ impl Registry {
                 expired.more = true;
                 break;
             }
-            let actor = Actor::new(Reason::HeartbeatsMissed);
+            let refusal = self.find_refusal(link).unwrap_or_default().to_owned();
+            let actor = Actor { detail: &refusal, ..Actor::new(Reason::of_silence(&refusal)) };
             let (unhealthy, removed) = self.recorded(actor, now_ms, |own| own.expire_one(link, now_ms, remove_late));
             expired.unhealthy += unhealthy;
             expired.removed += removed;
@@ -170,6 +195,7 @@ impl Registry {
     }
 
     pub(super) fn unschedule_beat(&mut self, slot: u32) {
+        self.refused_beats.remove(&self.beats.get(slot).owner);
         if let Some(moved) = self.beats.remove(slot) {
             self.publications.value_mut(moved).beat = slot;
         }

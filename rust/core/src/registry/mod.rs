@@ -111,6 +111,8 @@ pub struct Registry {
     distro: Option<Box<Distro>>,
     /// Heartbeat deadlines of ephemeral addresses; owner: publication.
     beats: Deadlines,
+    /// By publication: the time of the last accepted heartbeat, and why a later one was refused.
+    refused_beats: BTreeMap<u32, (u64, Box<str>)>,
     /// When to remove ephemeral addresses that publish nothing; owner: publisher.
     idle: Deadlines,
     /// Services with metadata from operators.
@@ -162,6 +164,7 @@ impl Registry {
             names,
             distro: None,
             beats: Deadlines::default(),
+            refused_beats: BTreeMap::new(),
             idle: Deadlines::default(),
             services_with_metadata: BTreeMap::new(),
             drained: BTreeSet::new(),
@@ -179,6 +182,7 @@ impl Registry {
     /// the same. Timestamps that are data do not change.
     pub fn clock_stepped(&mut self, by_ms: i64) {
         self.beats.clock_stepped(by_ms);
+        self.refused_beats.values_mut().for_each(|(since_ms, _)| *since_ms = since_ms.saturating_add_signed(by_ms));
         self.idle.clock_stepped(by_ms);
         self.services.clock_stepped(by_ms);
         if let Some(distro) = &mut self.distro {

@@ -157,6 +157,11 @@ class Authenticator:
             self._hub.access.note_need(subject, self._wall_clock(), is_refused=True)
         return login is not None
 
+    def find_end_cause(self, request: HttpRequest) -> str | None:
+        """See ``Guard``."""
+        login = self._recognize(_identity(request, request.parameters))
+        return login and self.accounts.judge(login, self._wall_clock()).cause
+
     def build_end_session(self, request: HttpRequest) -> EndSession:
         """Build the command that ends the session of a request. Raise ``AccountRefused`` if it has none."""
         identity = _identity(request, request.parameters)

@@ -58,6 +58,8 @@ def refusal_of_core(error: ValueError, code: Code = VALIDATION) -> Exception:
     return RequestError(400, code, str(error))
 
 
+_PORT: Final = re.compile(r"\+?0*([0-9]{1,5})|-0+")
+"""All that the core reads as the port of a registration."""
 _METADATA_TOO_LONG: Final = re.compile(r"Param 'metadata' is illegal, the param length should not exceed \d+\.")
 
 
@@ -132,10 +134,10 @@ def _read_whole_number(name: str, text: str) -> int:
 
 
 def _read_port(name: str, text: str) -> int:
-    text = text.strip()
-    if not (text.isascii() and text.isdigit() and len(text) < 6 and int(text) < 65536):
+    found = _PORT.fullmatch(text.strip())
+    if found is None or int(found[1] or 0) > 65535:
         raise ParameterRefused(f"Param '{name}' is illegal, the value should be between 0 and 65535.")
-    return int(text)
+    return int(found[1] or 0)
 
 
 def _read_instance_metadata(name: str, text: str) -> Pairs | None:

@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable
 from typing import Final
 
+import msgspec
 import trio
 
 from nacos_core._core import Hub
@@ -22,6 +23,7 @@ from nacos_core.features.naming.health import (
     Watched,
     http_request,
     http_verdict,
+    name_status,
     read_targets,
 )
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
@@ -129,7 +131,7 @@ class HealthChecks:
                 self._schedule.reschedule(watched, trio.current_time())
                 return
             started = trio.current_time()
-            verdict = await self._run_check(watched, address)
+            verdict, cause = await self._run_check(watched, address)
             now = trio.current_time()
             if isinstance(verdict, NotAllowed):
                 self._log_once(watched, verdict.reason)
@@ -139,7 +141,7 @@ class HealthChecks:
             self.failures_count += verdict is not CheckResult.PASSED
             healthy = self._schedule.record_result(watched, verdict, (now - started) * 1000, switches, now)
             if healthy is not None and switches.auto_change_health_check_enabled:
-                self._change_health(watched, healthy)
+                self._change_health(watched, healthy, cause)
         finally:
             self._slots.release()
             self._updated.set()
@@ -169,32 +171,33 @@ class HealthChecks:
             return NotAllowed("pymysql is not installed: install nacos-core[mysql]")
         return self._reach.find(target.ip)
 
-    async def _run_check(self, watched: Watched, address: Address) -> CheckResult | NotAllowed:
+    async def _run_check(self, watched: Watched, address: Address) -> tuple[CheckResult | NotAllowed, str]:
+        """Return the result, and the cause if it is a failure."""
         checker, port = self._reach.limit(watched.target.health_checker), watched.target.check_port
         if port == 0:
-            return CheckResult.FAILED_DEFINITELY
+            return CheckResult.FAILED_DEFINITELY, "no-port"
         if checker.type == "MYSQL":
             async with self._mysql_slots:
-                return await check_mysql(self._run_in_thread, checker, str(address), port)
-        verdict = CheckResult.FAILED  # result after a timeout
+                return await check_mysql(self._run_in_thread, checker, str(address), port), ""
         with trio.move_on_after(HEALTH_CONNECT_SECONDS) as connecting:
             try:
                 stream = await self._dial(address, port)
             except ConnectionRefusedError:
-                return CheckResult.FAILED_DEFINITELY
+                return CheckResult.FAILED_DEFINITELY, "refused"
             except OSError as error:
-                return NotAllowed(SHORTAGE) if is_shortage(error) else CheckResult.FAILED
+                return NotAllowed(SHORTAGE) if is_shortage(error) else CheckResult.FAILED, "unreachable"
         if connecting.cancelled_caught:
-            return verdict
+            return CheckResult.FAILED, "unreachable"
         async with stream:
             if checker.type == "TCP":
-                return CheckResult.PASSED
+                return CheckResult.PASSED, ""
             host = f"[{address}]:{port}" if address.version == 6 else f"{address}:{port}"
             with trio.move_on_after(HEALTH_ANSWER_SECONDS):
-                verdict = await _check_http(stream, http_request(checker, host))
-        return verdict
+                status_line = await _read_status_line(stream, http_request(checker, host))
+                return http_verdict(status_line), name_status(status_line)
+        return CheckResult.FAILED, "timeout"
 
-    def _change_health(self, watched: Watched, healthy: bool) -> None:
+    def _change_health(self, watched: Watched, healthy: bool, cause: str) -> None:
         target = watched.target
         _logger.info(
             "health check changed an instance: healthy=%s service=%s/%s/%s instance=%s:%d",
@@ -209,7 +212,8 @@ class HealthChecks:
             if not isinstance(result, NacosCoreError):
                 self._schedule.set_health(watched, healthy)
 
-        self._propose(ChangeMetadata(*target.service, write_change(SetHealth(target.name, healthy))), done)
+        change = SetHealth(target.name, healthy, cause=cause if cause and not healthy else msgspec.UNSET)
+        self._propose(ChangeMetadata(*target.service, write_change(change)), done)
         self._process_events()
 
     def _log_once(self, watched: Watched, reason: str) -> None:
@@ -218,7 +222,7 @@ class HealthChecks:
             _logger.warning("health checks are skipped: %s instance=%s", reason, watched.target.ip)
 
 
-async def _check_http(stream: trio.abc.Stream, request: bytes) -> CheckResult:
+async def _read_status_line(stream: trio.abc.Stream, request: bytes) -> bytes:
     received = b""
     try:
         await stream.send_all(request)
@@ -228,8 +232,8 @@ async def _check_http(stream: trio.abc.Stream, request: bytes) -> CheckResult:
                 break
             received += more
     except trio.BrokenResourceError, OSError:
-        return CheckResult.FAILED_DEFINITELY
-    return http_verdict(received.partition(b"\n")[0])
+        return b""
+    return received.partition(b"\n")[0]
 
 
 async def dial_tcp(address: Address, port: int) -> trio.abc.Stream:

@@ -52,6 +52,8 @@ pub enum Reason {
     MemberLost = 12,
     /// An owner that seemed to be gone still has the instance.
     MemberReturned = 13,
+    /// It is stored as `HeartbeatsMissed` with a detail, which every release can read.
+    HeartbeatsRefused,
 }
 
 impl Reason {
@@ -71,13 +73,18 @@ impl Reason {
         Self::MemberLost,
         Self::MemberReturned,
     ];
+
+    /// Return the reason for the lack of heartbeats. `refusal`: why they were refused, or empty.
+    pub(in super::super) fn of_silence(refusal: &str) -> Self {
+        if refusal.is_empty() { Self::HeartbeatsMissed } else { Self::HeartbeatsRefused }
+    }
 }
 
 /// Who changes instances, and why.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Actor<'a> {
     pub reason: Reason,
-    /// The user or the member that the reason refers to.
+    /// The user or the member that the reason refers to, or the cause of a refusal or a failed check.
     pub detail: &'a str,
     /// Empty: there is no client, or it is unknown.
     pub client_ip: &'a str,
@@ -121,8 +128,7 @@ impl Origin {
 
 /// Cut off a text whose length a client chooses.
 pub(super) fn clip(text: &str) -> &str {
-    let end = (0..=EVENT_TEXT_BYTES_MAX.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
-    &text[..end.unwrap_or(0)]
+    &text[..text.floor_char_boundary(EVENT_TEXT_BYTES_MAX)]
 }
 
 /// Identifies an instance within its service.

@@ -105,7 +105,8 @@ fn put_event(out: &mut Vec<u8>, event: &Event) {
     out.put_u16(place.port);
     out.put_bytes(place.ip.as_bytes());
     out.put_bytes(place.cluster.as_str().as_bytes());
-    out.put_u8(origin.reason as u8);
+    let reason = if origin.reason == Reason::HeartbeatsRefused { Reason::HeartbeatsMissed } else { origin.reason };
+    out.put_u8(reason as u8);
     out.put_bytes(origin.detail.as_bytes());
     out.put_bytes(origin.client_ip.as_bytes());
     out.put_u16(origin.client_port);
@@ -117,13 +118,16 @@ fn read_event(reader: &mut Reader<'_>) -> Result<Event, SnapshotError> {
     let (serial, time_ms, number) = (reader.u64()?, reader.u64()?, reader.u32()?);
     let kind = *Kind::ALL.get(usize::from(reader.u8()?)).ok_or_else(|| reader.invalid("kind of event"))?;
     let (port, ip, cluster) = (reader.u16()?, reader.text("ip")?.into(), ClusterName::new(reader.text("cluster")?));
-    let actor = Actor {
+    let mut actor = Actor {
         reason: *Reason::ALL.get(usize::from(reader.u8()?)).ok_or_else(|| reader.invalid("reason"))?,
         detail: reader.text("detail")?,
         client_ip: reader.text("ip of the client")?,
         client_port: reader.u16()?,
         agent: reader.text("agent")?,
     };
+    if actor.reason == Reason::HeartbeatsMissed {
+        actor.reason = Reason::of_silence(actor.detail);
+    }
     let origin = Origin::new(actor, reader.u8()? != 0);
     Ok(Event { serial, time_ms, number, kind, place: Arc::new(Place { port, ip, cluster }), origin })
 }

@@ -9,6 +9,7 @@ use hashbrown::{HashMap, HashSet};
 use parking_lot::Mutex;
 
 use super::first_uses::FirstUses;
+use super::keepers::Keepers;
 use super::networks::Networks;
 use super::refusals::Refusals;
 use super::withheld::Withheld;
@@ -72,6 +73,7 @@ pub struct Access {
     /// The applications whose input was refused, in any mode.
     pub invalid: Mutex<Refusals<INVALID_BYTES_MAX>>,
     pub first_uses: FirstUses,
+    pub(super) keepers: Keepers,
     pub(super) withheld: Mutex<Withheld>,
     users: HashMap<Box<str>, Arc<User>, RandomState>,
     /// Roles with at least one permission.

@@ -4,6 +4,7 @@
 pub(super) mod access;
 pub(super) mod decisions;
 mod first_uses;
+mod keepers;
 pub(super) mod networks;
 pub(super) mod origins;
 pub(super) mod refusals;

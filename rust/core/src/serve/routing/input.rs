@@ -3,10 +3,9 @@
 //! All naming parameters are checked here, whichever API they come from. Rules and defaults: protocol/semantics.md
 //! sections 1 and 4, protocol/grpc.md section 5.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
+use super::metadata::{self, MetadataInput};
 use super::scalar;
 use super::text::Text;
 use crate::limits;
@@ -72,12 +71,9 @@ pub struct InstanceInput<'a> {
     pub cluster_name: Option<Text<'a>>,
     #[serde(borrow, skip_serializing_if = "Option::is_none")]
     pub service_name: Option<Text<'a>>,
-    #[serde(borrow)]
+    #[serde(borrow, deserialize_with = "metadata::read")]
     pub metadata: Option<MetadataInput<'a>>,
 }
-
-/// Metadata as sent by clients. A null value means no value.
-pub type MetadataInput<'a> = BTreeMap<Text<'a>, Option<Text<'a>>>;
 
 /// How to build an instance id if the client sent none. It differs between the APIs of Nacos (protocol/answers).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -141,6 +137,11 @@ impl InstanceInput<'_> {
 }
 
 impl InstanceInput<'_> {
+    /// Leave out what a removal does not need, so that it is not refused for that.
+    pub(crate) fn for_removal(self) -> Self {
+        Self { weight: None, metadata: None, ..self }
+    }
+
     fn collect_metadata(&self) -> Metadata {
         let pairs = self.metadata.iter().flatten();
         pairs.filter_map(|(name, value)| value.as_deref().map(|value| (&**name, value))).collect()
@@ -197,34 +198,6 @@ impl<'a> ServiceName<'a> {
     pub fn key(&self) -> (&'a str, &'a str, &'a str) {
         (self.namespace, self.group, self.name)
     }
-}
-
-/// Parse metadata of 1.x clients: a JSON object, or `k=v,k2=v2`.
-pub fn parse_metadata(text: &str) -> Result<Option<MetadataInput<'_>>, InputError> {
-    let text = text.trim();
-    if matches!(text, "" | "null") {
-        return Ok(None);
-    }
-    check_length("metadata", text, limits::METADATA_TEXT_CHARACTERS_MAX)?;
-    if text.starts_with('{') {
-        let parsed: BTreeMap<String, serde_json::Value> =
-            serde_json::from_str(text).map_err(|_| InputError::Metadata(text.to_owned()))?;
-        let entries = parsed.into_iter().map(|(name, value)| {
-            let value = match value {
-                serde_json::Value::Null => None,
-                serde_json::Value::String(text) => Some(Text::from(text)),
-                other => Some(Text::from(other.to_string())),
-            };
-            (Text::from(name), value)
-        });
-        return Ok(Some(entries.collect()));
-    }
-    let mut metadata = BTreeMap::new();
-    for pair in text.split(',').filter(|pair| !pair.is_empty()) {
-        let (name, value) = pair.split_once('=').ok_or_else(|| InputError::Metadata(text.to_owned()))?;
-        metadata.insert(Text::from(name), Some(Text::from(value)));
-    }
-    Ok(Some(metadata))
 }
 
 /// Check a comma-separated list of cluster names; empty means all.
@@ -390,14 +363,5 @@ mod tests {
         assert_eq!(ServiceName::new("", "😀", "a").unwrap_err(), InputError::Characters("groupName"));
         let check = |count| check_metadata(&Metadata::from_iter([("", "é".repeat(count))]));
         assert!(check(limits::METADATA_CHARACTERS_MAX).is_ok() && check(limits::METADATA_CHARACTERS_MAX + 1).is_err());
-    }
-
-    #[test]
-    fn metadata_is_parsed_from_json_or_pairs() {
-        let json = parse_metadata(r#"{"a":"1","n":2}"#).expect("json").expect("some");
-        assert_eq!(json["n"].as_deref(), Some("2"));
-        let pairs = parse_metadata("a=1,b=2").expect("pairs").expect("some");
-        assert_eq!(pairs["b"].as_deref(), Some("2"));
-        assert_eq!(parse_metadata("{bad").unwrap_err(), InputError::Metadata("{bad".into()));
     }
 }

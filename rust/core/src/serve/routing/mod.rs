@@ -8,6 +8,7 @@ mod fuzzy_grpc;
 pub(super) mod grpc;
 pub(super) mod http;
 pub(super) mod input;
+pub(crate) mod metadata;
 mod naming_grpc;
 mod naming_http;
 pub(super) mod outdated_polls;

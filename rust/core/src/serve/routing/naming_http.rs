@@ -4,9 +4,8 @@ use serde::Deserialize;
 
 use super::forwarded::forward_to_owner;
 use super::http::{Call, Outcome, is_from_tool};
-use super::input::{
-    IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, check_length, parse_metadata,
-};
+use super::input::{IdStyle, InputError, InstanceInput, ServiceName, check_clusters, check_length};
+use super::metadata::{self, MetadataInput, parse_metadata};
 use super::responses::{self, Head};
 use super::scalar;
 use super::snowflake::assign_id;
@@ -17,6 +16,8 @@ use crate::registry::{Beat, Form, Instance, Publisher, View};
 use crate::serve::event::{Api, Event, InstanceRemoved, PersistentInstance, UdpSubscribed};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Refusal, State};
+
+const JSON_HINT: &str = "The JSON body is ignored: send the parameters in the query or as a form.";
 
 pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
@@ -79,6 +80,7 @@ pub fn register_v3(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
         let service = service(state, call, Action::Write)?;
         let (ip, port) = address(call)?;
+        state.stores.note_keeper(&call.sender, service.key(), (ip, port), state.now_ms);
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
@@ -121,6 +123,9 @@ pub fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
     finish(state, call, Api::V1, result)
 }
 
+/// A beat has room for the longest metadata of a registration.
+const BEAT_CHARACTERS_MAX: usize = limits::METADATA_TEXT_CHARACTERS_MAX + 4096;
+
 /// JSON of the `beat` parameter of 1.x clients.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -133,7 +138,7 @@ struct BeatInput<'a> {
     weight: Option<f64>,
     #[serde(borrow)]
     cluster: Option<Text<'a>>,
-    #[serde(borrow)]
+    #[serde(borrow, default, deserialize_with = "metadata::read")]
     metadata: Option<MetadataInput<'a>>,
 }
 
@@ -141,7 +146,7 @@ struct BeatInput<'a> {
 pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
         let service = service(state, call, Action::Write)?;
-        check_length("beat", call.get("beat").unwrap_or(""), limits::METADATA_TEXT_CHARACTERS_MAX)?;
+        check_length("beat", call.get("beat").unwrap_or(""), BEAT_CHARACTERS_MAX)?;
         let full = match call.get("beat") {
             None | Some("null") => None,
             Some(text) => Some(
@@ -151,8 +156,9 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         };
         let (ip, port) = match &full {
             None => address(call)?,
-            Some(beat) => (&*beat.ip, u16::try_from(beat.port).map_err(|_| InputError::Port)?),
+            Some(beat) => (beat.ip.trim(), u16::try_from(beat.port).map_err(|_| InputError::Port)?),
         };
+        state.stores.note_keeper(&call.sender, service.key(), (ip, port), state.now_ms);
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
@@ -224,6 +230,7 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
         }
         let style = if api == Api::V3 { IdStyle::Absent } else { IdStyle::Grouped };
         let instance = state.stores.admission.read(input, &service, true, style)?;
+        state.stores.note_keeper(&call.sender, service.key(), (&instance.ip, instance.port), state.now_ms);
         if forward_to_owner(state, call, &instance.ip, instance.port) {
             return Ok(None);
         }
@@ -472,8 +479,13 @@ fn refuse(state: &mut State, call: &Call<'_>, api: Api, refusal: Refusal) -> Out
     if let Some(reason) = refusal.name_fault().filter(|_| !call.is_for_people() && !is_from_tool(call.request)) {
         state.stores.note_invalid((&call.sender, call), &reason, call.get("serviceName").unwrap_or_default(), now_ms);
     }
+    let has_json = call.request.body.trim_ascii_start().starts_with(b"{");
     let body = &mut state.body;
     Outcome::Response(match (refusal, api) {
+        (Refusal::Input(error @ InputError::Missing(_)), Api::V1) if has_json => {
+            body.extend_from_slice(format!("{error} {JSON_HINT}").as_bytes());
+            responses::BAD_REQUEST_TEXT
+        }
         (Refusal::Denied(denied), _) => return Outcome::Denied(denied),
         (Refusal::OverBudget(error), _) => {
             responses::result(body, 503, "over threshold", Some(&error.to_string()));
@@ -498,6 +510,7 @@ fn refuse(state: &mut State, call: &Call<'_>, api: Api, refusal: Refusal) -> Out
         }
         (Refusal::Input(InputError::Missing(name)), Api::V3) => {
             let data = format!("Required parameter '{name}' type String is not present");
+            let data = if has_json { format!("{data}. {JSON_HINT}") } else { data };
             responses::result(body, 10000, "parameter missing", Some(&data));
             responses::BAD_REQUEST_JSON
         }

@@ -35,11 +35,12 @@ pub fn read_flag(text: &str) -> Option<bool> {
     WORDS.iter().find(|(word, _)| text.eq_ignore_ascii_case(word)).map(|(_, flag)| *flag)
 }
 
-/// For `deserialize_with`: read an optional number; null means none.
+/// For `deserialize_with`: read an optional number; null and an empty text mean none, as for a parameter.
 pub(crate) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
         Scalar::Number(number) => Ok(number.as_f64()),
+        Scalar::Text(text) if text.is_empty() => Ok(None),
         Scalar::Text(text) => text.trim().parse().map(Some).map_err(|_| refused(Unexpected::Str(&text), "a number")),
         Scalar::Flag(flag) => Err(refused(Unexpected::Bool(flag), "a number")),
     }
@@ -55,11 +56,12 @@ pub(crate) fn whole_number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D:
     })
 }
 
-/// For `deserialize_with`: read an optional boolean; null means none.
+/// For `deserialize_with`: read an optional boolean; null and an empty text mean none.
 pub(crate) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
     match Scalar::deserialize(from)? {
         Scalar::Null => Ok(None),
         Scalar::Flag(flag) => Ok(Some(flag)),
+        Scalar::Text(text) if text.is_empty() => Ok(None),
         Scalar::Text(text) => read_flag(&text).map(Some).ok_or_else(|| refused(Unexpected::Str(&text), "a boolean")),
         Scalar::Number(_) => Err(refused(Unexpected::Other("number"), "a boolean")),
     }
