@@ -24,6 +24,7 @@ from simulation.distro.clients import ClientProfile
 from simulation.distro.faults import FaultProfile
 from simulation.distro.world import DistroProfile
 from simulation.links import LinkProfile
+from simulation.mutation import rewrite
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -106,6 +107,21 @@ def removals(seed: int) -> DistroSimulation:
     return DistroSimulation(seed, profile=DistroProfile(clients=CALM, faults=faults))
 
 
+WORKERS = ClientProfile(connections_count=0, addresses_count=0, subscribers_count=0, workers_count=6)
+
+
+def reloads(seed: int) -> DistroSimulation:
+    """Pause and crash nodes, while workers register and deregister the addresses that they share."""
+    faults = FaultProfile(pause_seconds=5.0, lasting_seconds=8.0, kinds=("stall", "crash"))
+    return DistroSimulation(seed, profile=DistroProfile(clients=WORKERS, faults=faults))
+
+
+def false_ends(seed: int) -> DistroSimulation:
+    """Isolate nodes with such workers, so that living nodes seem to have ended."""
+    faults = FaultProfile(pause_seconds=5.0, lasting_seconds=14.0, kinds=("isolation",))
+    return DistroSimulation(seed, profile=DistroProfile(clients=WORKERS, faults=faults))
+
+
 # --- the mutants ------------------------------------------------------------------------------------------------------
 
 
@@ -180,6 +196,21 @@ class NothingOverdue(RecordsProxy):
 
     def has_overdue(self, now_ms: int) -> bool:
         return False
+
+
+class IgnoresAnswers(RecordsProxy):
+    """Holds a deregistration against an owner that has answered after it."""
+
+    def note_answer(self, node_id: str, incarnation: int) -> None:
+        pass
+
+
+def _hide_removals_from_owner(patcher: pytest.MonkeyPatch) -> None:
+    rewrite(patcher, Repairs.handle_records, "if applied.ours:", "if False:")
+
+
+def _end_by_silence(self: Members, *, is_current: bool) -> list[str]:
+    return [member.node_id for member in self.others]
 
 
 def method(owner: type, name: str, wrong: Callable[..., Any]) -> Patch:
@@ -272,7 +303,12 @@ MOVING = ("Moving Instances Stay",)
 STAY = (*HEARD, *MOVING, "Live Instances Stay", "Load Before Serve", "Grace Is Kept")
 STALE = ("Dead Instances Stay Away", "Gone Instances Go", "Converges", "Lists Are True", "Subscribers Know")
 
+SHARED = ("Shared Instances Stay",)
+
 MUTANTS = [
+    Mutant("a short silence counts as an end", method(Members, "ended", _end_by_silence), reloads, 40, SHARED),
+    Mutant("a deregistration outlasts an answer", wrong_records(IgnoresAnswers), false_ends, 40, SHARED),
+    Mutant("an owner does not learn of a removal", _hide_removals_from_owner, false_ends, 40, ("Living Owners Win",)),
     Mutant("messages take no detour", method(Routes, "detour", lambda self, node_id: ()), broken_links, 10, HEARD),
     Mutant("reports are not passed on", method(Routes, "make_reports", _own_report_only), chains, 5, HEARD),
     Mutant("a minority expires instances", wrong_records(AlwaysCurrent), absences, 10, (*HEARD, *MOVING)),

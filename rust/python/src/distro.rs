@@ -303,6 +303,10 @@ impl Distro {
         self.lock().registry_mut().distro_set_present(owners);
     }
 
+    fn note_answer(&self, node_id: &str, incarnation: u64) {
+        self.lock().registry_mut().distro_note_answer((node_id, incarnation));
+    }
+
     fn set_ended(&self, node_ids: Vec<String>) {
         self.lock().registry_mut().distro_set_ended(node_ids);
     }

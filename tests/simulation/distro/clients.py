@@ -29,6 +29,7 @@ class ClientProfile:
     connections_count: int = 6
     addresses_count: int = 5
     subscribers_count: int = 4
+    workers_count: int = 0
     pause_seconds: float = 4.0
     """Average pause between two actions of a client."""
     late_close_seconds_max: float = 4.0

@@ -93,6 +93,7 @@ class Healing:
     def _check_truth(self) -> None:
         truth = self._facts.truth(self._services)
         for process in self._cluster.processes():
+            self._cluster.checker.sharing.check_truth(process)
             for service in self._services:
                 listing = process.lists.get(service, {})
                 self._compare("Lists Are True", f"{process.node_id} lists", service, listing, truth[service])

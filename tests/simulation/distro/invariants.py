@@ -1,7 +1,7 @@
 """Invariants of ephemeral instances, checked after every change of a list and every half second.
 
 The checks use only facts: the actions of clients, and which links and processes worked. They ignore nodes' claims.
-``client_view.py`` has those that also ignore which messages a node has received.
+``client_view.py`` has those that also ignore which messages a node has received, ``sharing.py`` those of workers.
 """
 
 from collections.abc import Sequence
@@ -14,6 +14,7 @@ from simulation.distro.client_view import LOSS_SECONDS, ClientView, ViewedCluste
 from simulation.distro.facts import Facts, Key, Registration
 from simulation.distro.network import CONNECT_SECONDS
 from simulation.distro.node import GROUP, NAMESPACE, Listing, Process
+from simulation.distro.sharing import SHARED_SERVICE, Sharing
 from simulation.invariants import Violation
 
 LOOK_SECONDS: Final = 0.5
@@ -61,6 +62,7 @@ class Invariants:
 
     def __init__(self, cluster: CheckedCluster, facts: Facts) -> None:
         self.client_view = ClientView(cluster, facts)
+        self.sharing = Sharing(cluster)
         self._cluster = cluster
         self._facts = facts
         self._timeline = cluster.timeline
@@ -72,12 +74,17 @@ class Invariants:
 
     def on_duplicate(self, process: Process, service: str, address: str, versions: set[int]) -> None:
         """Check One Line Each. A client with two connections to one node may be listed twice."""
+        if service == SHARED_SERVICE:
+            return
         owners = {self._facts.owners[version] for version in versions}
         if len(owners) > 1 or len(versions) == 1:
             raise Violation("One Line Each", f"{process.node_id} lists {address} twice in {service}")
 
     def on_list_changed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
         """Check Live Instances Stay: a node may drop one only after its owner was unreachable for the grace period."""
+        if service == SHARED_SERVICE:
+            self.sharing.check(process)
+            return
         self.client_view.on_list_changed(process, service, before, after)
         for address in after.keys() - before.keys():
             self._listed_since[process, service, address] = self._timeline.now
@@ -158,6 +165,10 @@ class Invariants:
 
     # --- records ---------------------------------------------------------------------------------------------------
 
+    def before_expiry(self, process: Process) -> None:
+        """Record the reasons that a node has for a guess."""
+        self.sharing.note_doubts(process)
+
     def before_apply(self, process: Process) -> None:
         """Store the current records before a change."""
         self._versions[process] = self._found(process)
@@ -204,6 +215,7 @@ class Invariants:
             if not process.is_serving:
                 self._check_ready(process)
                 continue
+            self.sharing.check(process)
             for (service, address), instance in self._facts.instances.items():
                 listing = process.lists.get(service, {})
                 live = self._facts.live((service, address))

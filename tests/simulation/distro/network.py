@@ -95,6 +95,10 @@ class Network:
         back = self.links.good_since(other.node_id, one.node_id)
         return max(connected_at, there, back, one.running_since, other.running_since)
 
+    def has_lost(self, one_id: str, other_id: str, *, since: float) -> bool:
+        """Return whether two nodes have been without a connection at some moment since a time."""
+        return self._connected.get((one_id, other_id), float("inf")) >= since
+
     # --- messages --------------------------------------------------------------------------------------------------
 
     def send(self, sender: Peer, to: str, message: NodeMessage) -> None:

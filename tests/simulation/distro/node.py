@@ -21,7 +21,7 @@ from nacos_core.consensus.distro.events import (
 )
 from nacos_core.consensus.distro.forwarding import Forward, Forwarded, is_given_up
 from nacos_core.consensus.distro.machine import Machine
-from nacos_core.consensus.distro.messages import Changes, DistroMessage, Load, Page, RecordsSent, Relayed
+from nacos_core.consensus.distro.messages import Changes, DistroMessage, Heartbeat, Load, Page, RecordsSent, Relayed
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.timing import Timing
 from simulation.distro.network import Network, NodeMessage, Request, Response
@@ -92,6 +92,9 @@ class Checker(Protocol):
     def on_serving(self, process: Process) -> None:
         """Handle the start of service to clients."""
 
+    def before_expiry(self, process: Process) -> None:
+        """Handle the moment before a node removes what is overdue or withdrawn."""
+
     def before_apply(self, process: Process) -> None:
         """Handle records of other nodes before they are applied."""
 
@@ -151,6 +154,7 @@ class Process:
         self.served_at: float | None = None
         self.last_message_at: dict[str, float] = {}
         """Time of the last message of each other member, on any path."""
+        self.last_heartbeat_at: dict[str, float] = {}
         self.lists: dict[str, Listing] = {}
         self.subscribers: dict[str, dict[str, Callable[[Listing, int], None]]] = {}
         """By service and name: callbacks for each pushed list with its ``lastRefTime``."""
@@ -260,6 +264,7 @@ class Process:
 
     def _expire(self) -> None:
         if self.is_serving:
+            self.host.checker.before_expiry(self)
             self.hub.naming.expire(self.wall_clock())
             self.hub.distro.end_moves(self.wall_clock())
             self.process_events()
@@ -276,6 +281,8 @@ class Process:
                     origin_id, content = message.origin_id, message.content
                 if self.machine.members.find(origin_id) is not None and not isinstance(content, Relayed):
                     self.last_message_at[origin_id] = self._timeline.now
+                    if isinstance(content, Heartbeat):
+                        self.last_heartbeat_at[origin_id] = self._timeline.now
                 brings_records = isinstance(content, Changes | RecordsSent)
                 if brings_records:
                     self.host.checker.before_apply(self)

@@ -9,6 +9,7 @@ from simulation.distro.facts import Facts
 from simulation.distro.faults import FaultProfile, Faults
 from simulation.distro.healing import Healing
 from simulation.distro.node import NodeProfile
+from simulation.distro.workers import Worker
 from simulation.links import LinkProfile
 from simulation.result import RunResult
 from simulation.timeline import Timeline, Trace
@@ -38,7 +39,10 @@ class DistroProfile:
         # Few clients pause less, so that every run has at least 50 calls.
         pause_seconds = min(rng.choice([1.0, 4.0, 12.0]), 1.25 * (connections_count + addresses_count))
         clients = ClientProfile(
-            connections_count=connections_count, addresses_count=addresses_count, pause_seconds=pause_seconds
+            connections_count=connections_count,
+            addresses_count=addresses_count,
+            workers_count=5,
+            pause_seconds=pause_seconds,
         )
         faults = FaultProfile(pause_seconds=rng.choice([1.5, 3.0, 6.0]), lasting_seconds=rng.choice([5.0, 20.0, 40.0]))
         return DistroProfile(links=links, clients=clients, faults=faults)
@@ -93,8 +97,11 @@ class DistroSimulation:
             Subscriber(cluster, facts, f"subscriber{number}", settings)
             for number in range(1, settings.subscribers_count + 1)
         ]
+        workers = [Worker(cluster, facts, f"worker{number}") for number in range(1, settings.workers_count + 1)]
         self.faults = Faults(cluster, profile.faults, seconds)
-        self.healing = Healing(cluster, facts, [*self.publishers, *self.addresses], self.subscribers, SERVICES)
+        self.healing = Healing(
+            cluster, facts, [*self.publishers, *self.addresses, *workers], self.subscribers, SERVICES
+        )
 
     def run(self) -> DistroReport:
         """Run the simulation until its end or the first violation."""

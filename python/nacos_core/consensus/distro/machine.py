@@ -296,7 +296,7 @@ class Machine:
         self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
         seen = [each for each in self.members.others if each.has_route and self.members.is_seen(each, self._now)]
         self.records.set_present([(it.node_id, it.incarnation) for it in seen if self.far_site.is_reachable(it)])
-        self.records.set_ended(self.members.ended())
+        self.records.set_ended(self.members.ended(is_current=self.is_current))
         if self.members.hold_up_clients(self._now):
             self.records.excuse_beats(self._wall_clock())
 
@@ -507,6 +507,7 @@ class Machine:
         return True
 
     def _handle_heartbeat(self, member: Member, heartbeat: Heartbeat, now: float) -> None:
+        self.records.note_answer(member.node_id, heartbeat.incarnation)
         is_news = member.status != heartbeat.status
         member.status = heartbeat.status
         member.revision = heartbeat.revision

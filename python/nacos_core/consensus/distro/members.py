@@ -196,9 +196,14 @@ class Members:
         """Return whether heartbeats may be missing because their clients wait for a paused member."""
         return any(member.holds_up_clients(now, self._timing) for member in self.near)
 
-    def ended(self) -> list[str]:
-        """Return the members of this site that have hung up, as at a crash or a stop."""
-        return [each.node_id for each in self.near if each.has_hung_up(self._timing)]
+    def ended(self, *, is_current: bool) -> list[str]:
+        """Return the members that have hung up, as at a crash or a stop, and those that are DOWN.
+
+        A node that is not current may be cut off itself, so it counts only those of its site that have hung up.
+        """
+        if not is_current:
+            return [each.node_id for each in self.near if each.has_hung_up(self._timing)]
+        return [it.node_id for it in self.others if it.has_hung_up(self._timing) or it.liveness is Liveness.DOWN]
 
     def responsible(self) -> list[str]:
         """Return the nodes that share the responsibility for addresses: this one, and the live ones of its site.

@@ -160,7 +160,10 @@ class Records(Protocol):
         """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
 
     def set_ended(self, node_ids: Sequence[str]) -> None:
-        """Report the members whose processes have ended. Clients may deregister their instances without a majority."""
+        """Report the members that count as ended. Clients of this node may deregister their instances."""
+
+    def note_answer(self, node_id: str, incarnation: int) -> None:
+        """Report that an owner has answered, so that no earlier deregistration counts against it."""
 
     def set_sites(
         self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool

@@ -31,10 +31,7 @@ impl Registry {
         }
         self.keep_drained(publisher, key, &mut instances, now_ms);
         self.note_rewrite(publisher, key, &instances);
-        let mut predecessors = self.find_predecessors(publisher, key);
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
-        predecessors.extend(self.find_predecessors(publisher, key));
-        self.note_omissions(predecessors);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
             self.schedule_beat(link, now_ms);
         }
@@ -79,9 +76,7 @@ impl Registry {
     pub fn withdraw(&mut self, publisher: &Publisher, key: KeyParts<'_>, now_ms: u64) -> bool {
         let Some(link) = self.find_publication(publisher.borrowed(), key) else { return false };
         self.note_rewrite(publisher, key, &[]);
-        let predecessors = self.find_predecessors(publisher, key);
         let owner = self.remove_publication(link, EXPLICIT_REMOVAL, now_ms);
-        self.note_omissions(predecessors);
         self.retire_publisher(owner, now_ms);
         true
     }

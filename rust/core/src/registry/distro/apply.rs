@@ -68,8 +68,10 @@ impl Registry {
                 applied.applied += 1;
                 continue;
             }
-            if let (true, None, Some(link)) = (comparison.is_received_newer, &record.instances, comparison.link) {
-                self.stop_keeping(link, now_ms);
+            // The removal of another node may have the same revision as a change that it has missed.
+            let is_against_own = owner == THIS_NODE && record.instances.is_none() && !comparison.is_local_newer;
+            if let Some(link) = comparison.link.filter(|_| is_against_own) {
+                self.answer_removal(link, record.revision, now_ms);
             }
             applied.older += 1;
             if comparison.is_local_newer && ours.is_below(DISTRO_BATCH_BYTES_MAX) {
@@ -104,10 +106,14 @@ impl Registry {
         let link = self.find_publication(publisher, record.key);
         let known = link.and_then(|link| distro.version(link)).or_else(|| distro.removed_version(key));
         let version = (compared_epoch(record.epoch), &*distro.owners.get(owner).name, record.revision);
+        // An owner uses each revision once. So a removal with the version of a record was written in its name.
+        let is_connection = matches!(record.publisher, DecodedPublisher::Connection(_));
+        let refutes_removal = is_connection && link.is_none() && record.instances.is_some() && known == Some(version);
+        let is_newer = refutes_removal || known.is_none_or(|known| known < version);
         Comparison {
             key,
             link,
-            is_received_newer: known.is_none_or(|known| known < version || !is_enforced(Rule::NewerVersionWins)),
+            is_received_newer: is_newer || !is_enforced(Rule::NewerVersionWins),
             is_local_newer: known.is_some_and(|known| known > version),
         }
     }

@@ -2,21 +2,21 @@
 //! come to this node and has withdrawn the instance here. It would otherwise be listed for the whole grace period.
 //!
 //! This node writes the removal in the name of the owner, one revision after the record, and sends it to the others
-//! like a change of its own. An owner that is alive ignores it while the connection is open. Its record then returns
-//! with the first comparison after the others have forgotten the removal.
+//! like a change of its own. An owner that is alive answers it with a newer version of the record.
+//!
+//! A withdrawal is a guess, because clients may share an address. So it counts only for the instance that it names, only
+//! if the owner has not answered since, and only once that owner counts as ended. A short silence is not enough.
 
 use super::super::Registry;
 use super::super::digest::Digest;
-use super::super::history::{Actor, Reason};
+use super::super::history::{Actor, Place, Reason};
 use super::super::key::KeyParts;
 use super::super::model::{Instance, Publisher};
 use super::Distro;
 use super::owners::{OwnerName, THIS_NODE};
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
 use super::visibility::visible;
-
-/// How long after a withdrawal the owner of the same instance may turn out to be lost. Silence shows after 3 s.
-const WITHDRAWN_MS: u64 = 10_000;
+use std::collections::BTreeSet;
 
 impl Distro {
     fn is_lost(&self, owner: u32) -> bool {
@@ -27,17 +27,12 @@ impl Distro {
         self.present.as_deref().is_some_and(|present| !present.iter().any(|(id, number)| owner.is((id, *number))))
     }
 
-    /// Return whether a client of this node may withdraw a publication of another owner.
-    fn may_withdraw(&self, link: u32, now_ms: u64) -> bool {
-        let Some(stamp) = self.stamp(link).filter(|stamp| self.is_lost(stamp.owner)) else { return false };
-        self.may_remove_for(&self.owners.get(stamp.owner).name, now_ms)
-    }
-
-    /// Return whether this node may write a removal in the name of a lost owner. Without a majority, that owner must
-    /// have ended: one behind a partition may have another client with the same address.
-    pub(super) fn may_remove_for(&self, owner: &OwnerName, now_ms: u64) -> bool {
-        let has_ended = self.ended.iter().any(|id| **id == *owner.node_id);
-        self.awareness.is_current(now_ms) || (has_ended && !self.awareness.is_report_missing(now_ms))
+    /// Return whether the clients of this node may withdraw the publications of an owner.
+    pub(super) fn has_ended(&self, owner: &OwnerName, now_ms: u64) -> bool {
+        let present_ids = self.present.iter().flatten().map(|(id, _)| id.as_str());
+        // A node that runs, but not as this owner, has restarted.
+        let mut ids = self.ended.iter().map(String::as_str).chain(present_ids).chain([self.node_id_of(THIS_NODE)]);
+        self.is_absent(owner) && ids.any(|id| *id == *owner.node_id) && !self.awareness.is_report_missing(now_ms)
     }
 
     pub(super) fn announce_removal(&mut self, key: Digest, removal: Removal) {
@@ -54,7 +49,7 @@ impl Registry {
         }
     }
 
-    /// Report the members whose silence began with the end of their connections, as at a crash or a stop.
+    /// Report the members that count as ended.
     pub fn distro_set_ended(&mut self, node_ids: Vec<String>) {
         if let Some(distro) = &mut self.distro {
             distro.ended = node_ids;
@@ -83,41 +78,57 @@ impl Registry {
         self.remove_for_owners(self.lost_links(key, address), now_ms);
     }
 
-    /// Note that a client has deregistered an address. A closed connection does not count: its client may have moved.
-    pub fn note_withdrawal(&mut self, key: KeyParts<'_>, address: (&str, u16)) {
-        let links = self.remote_links(key, address);
-        if let Some(distro) = &mut self.distro {
-            distro.moves.withdrawn.extend(links.into_iter().map(|link| (link, None)));
+    /// Report that an owner has answered. What was withdrawn here before belongs to other clients than its own.
+    pub fn distro_note_answer(&mut self, owner: (&str, u64)) {
+        let Some(Distro { owners, stamps, moves, .. }) = self.distro.as_deref_mut() else { return };
+        let slot = owners.find(owner);
+        moves.withdrawn.retain(|link, _| Some(stamps[*link as usize].owner) != slot);
+    }
+
+    /// Note that a client has deregistered an instance. A closed connection does not count: its client may have moved.
+    pub fn note_withdrawal(&mut self, key: KeyParts<'_>, instance: &Instance) {
+        if let Some(service) = self.services.find(key) {
+            self.note_withdrawn_place(service, &Place::of(instance));
         }
     }
 
-    /// Return the publications of remote connections in which that of a connection here hides an instance. They are
-    /// taken for what its client had registered before it came to this node.
-    pub(in super::super) fn find_predecessors(&self, publisher: &Publisher, key: KeyParts<'_>) -> Vec<u32> {
-        let may_hide = |distro: &&Distro| !distro.hidden.is_empty() && matches!(publisher, Publisher::Connection(_));
-        let Some(distro) = self.distro.as_deref().filter(may_hide) else { return Vec::new() };
-        let link = self.find_publication(publisher.borrowed(), key);
-        let mut found = link.map(|link| self.duplicates(link)).unwrap_or_default();
-        found.retain(|of| self.is_remote(*of) && distro.stamps[*of as usize].hidden_count > 0);
-        found
-    }
-
-    /// Note the predecessors that list an instance after a write of their client. A write replaces the whole
-    /// publication, so the client has withdrawn what it leaves out.
-    pub(in super::super) fn note_omissions(&mut self, mut predecessors: Vec<u32>) {
-        predecessors.retain(|link| self.is_listed(*link));
-        if let Some(distro) = &mut self.distro {
-            distro.moves.withdrawn.extend(predecessors.into_iter().map(|link| (link, None)));
+    /// Note what a connection withdraws because it is about to replace its publication by `instances`.
+    pub(in super::super) fn note_rewrite(&mut self, publisher: &Publisher, key: KeyParts<'_>, instances: &[Instance]) {
+        let has_others = self.distro.as_deref().is_some_and(|distro| {
+            !distro.moves.replaced.is_empty() || distro.owners.slots().any(|slot| slot != THIS_NODE)
+        });
+        if !has_others || !matches!(publisher, Publisher::Connection(_)) {
+            return;
+        }
+        let Some(link) = self.find_publication(publisher.borrowed(), key) else { return };
+        let staying: BTreeSet<Place> = instances.iter().map(Place::of).collect();
+        let omitted: Vec<_> = self.instances_in(link).map(Place::of).filter(|it| !staying.contains(it)).collect();
+        let service = self.publications.get(link).subject;
+        omitted.iter().for_each(|place| self.note_withdrawn_place(service, place));
+        if let Some(distro) = self.distro.as_deref_mut().filter(|_| !omitted.is_empty()) {
+            distro.moves.replaced.note_omission(link);
         }
     }
 
-    /// Remove the publications of lost owners that list an instance which a client of this node has withdrawn.
-    pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
+    fn note_withdrawn_place(&mut self, service: u32, place: &Place) {
+        let mut links = self.links_at(service, place);
+        links.retain(|link| self.is_remote(*link));
         let Some(distro) = self.distro.as_deref_mut() else { return };
-        distro.moves.withdrawn.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms + WITHDRAWN_MS));
+        for link in links {
+            distro.moves.withdrawn.entry(link).or_default().insert(place.clone());
+        }
+    }
+
+    /// Remove the publications of ended owners that list nothing but withdrawn instances.
+    pub(super) fn remove_withdrawn(&mut self, now_ms: u64) {
         let Some(distro) = self.distro.as_deref().filter(|it| !it.is_stopping) else { return };
-        let links = distro.moves.withdrawn.keys().copied();
-        let links: Vec<_> = links.filter(|link| distro.may_withdraw(*link, now_ms) && self.is_listed(*link)).collect();
+        let is_over = |(link, places): &(&u32, &BTreeSet<Place>)| {
+            let mut listed = visible(&self.publications, Some(distro), **link).peekable();
+            distro.has_ended(&distro.owners.get(distro.stamps[**link as usize].owner).name, now_ms)
+                && listed.peek().is_some()
+                && listed.all(|entry| places.contains(&Place::of(&entry.instance)))
+        };
+        let links: Vec<_> = distro.moves.withdrawn.iter().filter(is_over).map(|(link, _)| *link).collect();
         if !links.is_empty() {
             self.recorded(Actor::new(Reason::Deregistered), now_ms, |it| it.remove_for_owners(links, now_ms));
         }
@@ -148,16 +159,12 @@ impl Registry {
         })
     }
 
+    /// Return the publications with this address that belong to connections of lost owners.
     fn lost_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
-        self.remote_links(key, address).into_iter().filter(|link| self.is_owner_lost(*link)).collect()
-    }
-
-    /// Return the publications with this address that belong to connections of other owners.
-    fn remote_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
         let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
         let has_address =
             |link: &u32| self.instances_in(*link).any(|instance| (&*instance.ip, instance.port) == address);
-        links.filter(|link| self.is_remote(*link)).filter(has_address).collect()
+        links.filter(|link| self.is_remote(*link) && self.is_owner_lost(*link)).filter(has_address).collect()
     }
 
     pub(super) fn is_remote(&self, link: u32) -> bool {

@@ -72,7 +72,7 @@ pub(super) struct Distro {
     awareness: Awareness,
     /// The other owners that answer; `None` until the caller has reported them.
     present: Option<Vec<(String, u64)>>,
-    /// The members whose processes have ended, by id.
+    /// The members that count as ended, by id.
     ended: Vec<String>,
     /// This node is about to stop.
     is_stopping: bool,

@@ -4,15 +4,16 @@
 //! until then, or until the grace period ends. A standalone node has no other node for its clients and keeps nothing.
 
 use super::super::Registry;
-use super::super::history::{Actor, Reason};
+use super::super::history::{Actor, Place, Reason};
 use super::super::model::{Publisher, PublisherRef};
 use super::Distro;
 use super::owners::THIS_NODE;
+use super::record::Cause;
 use super::removals::EXPLICIT_REMOVAL;
 use super::replaced::Replaced;
 use super::visibility::same_instance;
 use crate::limits::DISTRO_MOVED_MS;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The redirected clients, and their publications after they have closed their connections.
 #[derive(Debug, Default)]
@@ -25,8 +26,8 @@ pub(super) struct Moves {
     redirected: BTreeMap<u64, Option<u64>>,
     /// By publication.
     kept: BTreeMap<u32, Kept>,
-    /// Publications of other owners with an instance that was withdrawn here, and until when that counts.
-    pub(super) withdrawn: BTreeMap<u32, Option<u64>>,
+    /// Publications of other owners with the instances that were withdrawn here since their last answer.
+    pub(super) withdrawn: BTreeMap<u32, BTreeSet<Place>>,
     pub(super) replaced: Replaced,
 }
 
@@ -144,10 +145,17 @@ impl Registry {
         lost
     }
 
-    /// End the wait for the client of a kept publication: another node has removed it in the name of this one.
-    pub(super) fn stop_keeping(&mut self, link: u32, now_ms: u64) {
-        if let Some(kept) = self.distro.as_deref_mut().and_then(|distro| distro.moves.kept.get_mut(&link)) {
+    /// Answer a removal that another node has written in the name of this one. It ends the wait for a moving client.
+    /// The record of an open connection is sent again, in a newer version than the removal.
+    pub(super) fn answer_removal(&mut self, link: u32, revision: u64, now_ms: u64) {
+        let Some(distro) = self.distro.as_deref_mut() else { return };
+        if let Some(kept) = distro.moves.kept.get_mut(&link) {
             *kept = Kept { due_ms: now_ms, has_returned: true };
+        } else if distro.is_own(link) && revision.saturating_sub(1) <= distro.owners.get(THIS_NODE).revision {
+            let own = distro.owners.get_mut(THIS_NODE);
+            own.revision = own.revision.max(revision);
+            let before = self.begin_change(link);
+            self.finish_change(link, before, Cause::Confirmed, now_ms);
         }
     }
 
@@ -239,7 +247,7 @@ impl Moves {
 
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
-        let waits = self.redirected.values_mut().chain(self.withdrawn.values_mut()).flatten();
+        let waits = self.redirected.values_mut().flatten();
         let times = waits.chain(self.kept.values_mut().map(|kept| &mut kept.due_ms));
         times.for_each(|time_ms| *time_ms = time_ms.saturating_add_signed(by_ms));
         self.replaced.clock_stepped(by_ms);

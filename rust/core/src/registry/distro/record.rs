@@ -25,6 +25,8 @@ pub(in super::super) enum Cause {
     Changed,
     /// This node keeps its own record although another node has a newer version with this epoch.
     Reclaimed(u32),
+    /// This node keeps its own record although another node has removed it in the name of this one.
+    Confirmed,
     /// Another node sent it.
     Replicated(Stamp),
 }
@@ -126,6 +128,7 @@ impl Registry {
                 distro.stamps[link as usize].epoch = epoch.saturating_add(1);
                 self.assign_version(link, false, now_ms);
             }
+            Cause::Confirmed => self.assign_version(link, false, now_ms),
             Cause::Registered | Cause::Changed if distro.is_own(link) && !is_altered => {}
             Cause::Registered | Cause::Changed => self.assign_version(link, matches!(cause, Cause::Registered), now_ms),
         }

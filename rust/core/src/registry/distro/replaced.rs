@@ -4,12 +4,9 @@
 //! the copy, and lists what that write has left out. So the client's node remembers the drop, and sends a removal then.
 
 use super::super::Registry;
-use super::super::history::Place;
-use super::super::key::KeyParts;
-use super::super::model::{Instance, Publisher};
-use super::Distro;
+use super::super::model::Publisher;
 use super::removals::Removal;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// How long a drop is remembered. With the default grace period, other nodes keep their copies for 45 s at most.
 const REPLACED_MS: u64 = 60_000;
@@ -24,6 +21,15 @@ pub(super) struct Replaced {
 }
 
 impl Replaced {
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_successor.is_empty()
+    }
+
+    /// Note that a successor loses an instance.
+    pub(super) fn note_omission(&mut self, successor: u32) {
+        self.due.extend(self.by_successor.remove(&successor).into_iter().flatten());
+    }
+
     /// Forget a removed publication. A closed connection withdraws nothing: its client may have moved again.
     pub(super) fn forget(&mut self, successor: u32) {
         self.by_successor.remove(&successor);
@@ -65,20 +71,6 @@ impl Registry {
         }
     }
 
-    /// Note whether a successor is about to lose an instance, because its client writes `instances` instead.
-    pub(in super::super) fn note_rewrite(&mut self, publisher: &Publisher, key: KeyParts<'_>, instances: &[Instance]) {
-        let remembers = |distro: &&Distro| !distro.moves.replaced.by_successor.is_empty();
-        let Some(distro) = self.distro.as_deref().filter(remembers) else { return };
-        let link = self.find_publication(publisher.borrowed(), key);
-        let Some(link) = link.filter(|link| distro.moves.replaced.by_successor.contains_key(link)) else { return };
-        let staying: BTreeSet<Place> = instances.iter().map(Place::of).collect();
-        let omits = self.instances_in(link).any(|instance| !staying.contains(&Place::of(instance)));
-        if let Some(distro) = self.distro.as_deref_mut().filter(|_| omits) {
-            let Replaced { by_successor, due } = &mut distro.moves.replaced;
-            due.extend(by_successor.remove(&link).into_iter().flatten());
-        }
-    }
-
     /// Send the removals that are due. Forget old drops, and those of owners that answer again.
     pub(super) fn announce_replaced(&mut self, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut() else { return };
@@ -86,7 +78,7 @@ impl Registry {
         let counts = |it: &Removal| now_ms < it.removed_ms + REPLACED_MS && distro.is_absent(&it.owner);
         by_successor.values_mut().chain([&mut due]).for_each(|removals| removals.retain(counts));
         by_successor.retain(|_, removals| !removals.is_empty());
-        let may_send = |it: &Removal| !distro.is_stopping && distro.may_remove_for(&it.owner, now_ms);
+        let may_send = |it: &Removal| !distro.is_stopping && distro.has_ended(&it.owner, now_ms);
         let (sent, due): (Vec<_>, Vec<_>) = due.into_iter().partition(may_send);
         distro.moves.replaced = Replaced { by_successor, due };
         for removal in sent {

@@ -88,8 +88,8 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
             }
             DEREGISTER => {
                 // The client may come from a member that has crashed, and may not have registered again.
-                if let Some(Ok(it)) = input.map(|it| state.stores.admission.read(it, &service, true, IdStyle::AsSent)) {
-                    state.stores.write_quietly().registry.note_withdrawal(service.key(), (&it.ip, it.port));
+                if let Some(Ok(it)) = input.map(|it| it.for_removal().into_instance(&service, true, IdStyle::Absent)) {
+                    state.stores.write_quietly().registry.note_withdrawal(service.key(), &it);
                 }
                 withdraw(state, call, &service);
                 Ok(DEREGISTER)
@@ -174,6 +174,8 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
             if input.grpc_id_style() == IdStyle::Grouped && input.instance_id.as_deref().is_none_or(str::is_empty) {
                 input.instance_id = Some(input.grouped_id(&service).into());
             }
+        } else {
+            input = input.for_removal();
         }
         let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
         state.stores.admission.read(input, &service, false, IdStyle::AsSent)?;

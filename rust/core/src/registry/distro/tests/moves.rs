@@ -158,6 +158,28 @@ fn owner_accepts_a_removal_in_its_name_only_for_a_closed_connection() {
 }
 
 #[test]
+fn living_owner_refutes_a_removal_in_its_name() {
+    // A change that "b" has missed gets the revision of the removal. Either may arrive first.
+    for (has_changed, is_removal_lost) in [(false, false), (true, false), (true, true)] {
+        let (mut a, mut b) = (node("a"), node("b"));
+        register(&mut a, 1, "10.0.0.1", NOW_MS);
+        replicate(&mut a, &mut b, NOW_MS);
+        b.distro_set_present(Vec::new());
+        b.remove_lost(KEY, ("10.0.0.1", 80), NOW_MS + 1);
+        if has_changed {
+            register(&mut a, 1, "10.0.0.2", NOW_MS + 1);
+        }
+        if !is_removal_lost {
+            a.distro_take_changes(ALL);
+            replicate(&mut b, &mut a, NOW_MS + 2);
+        }
+        replicate(&mut a, &mut b, NOW_MS + 3);
+        assert_eq!(listed_ips(&mut b), listed_ips(&mut a));
+        assert_eq!(listed_ips(&mut b).len(), 1);
+    }
+}
+
+#[test]
 fn standalone_node_keeps_nothing() {
     let mut alone = Registry::new([7; 16]);
     alone.distro_open_standalone("a", 1).unwrap();
@@ -165,6 +187,11 @@ fn standalone_node_keeps_nothing() {
     alone.distro_expect_move(1, NOW_MS);
     alone.close_connection(1, NOW_MS + 1);
     assert!(listed_ips(&mut alone).is_empty());
+}
+
+fn see_crash(registry: &mut Registry) {
+    registry.distro_set_present(vec![("c".into(), 1)]);
+    registry.distro_set_ended(vec!["a".into()]);
 }
 
 /// Return a node at which the client of the node "a" has deregistered without a new registration, and a third one.
@@ -175,7 +202,7 @@ fn withdrawn_elsewhere() -> (Registry, Registry) {
     for registry in [&mut b, &mut c] {
         registry.distro_apply(&registration, NOW_MS).unwrap();
     }
-    b.note_withdrawal(KEY, ("10.0.0.1", 80));
+    b.note_withdrawal(KEY, &instance("10.0.0.1", 80));
     b.distro_end_moves(NOW_MS + 3);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"], "the first owner may still have such a client");
     (b, c)
@@ -184,17 +211,17 @@ fn withdrawn_elsewhere() -> (Registry, Registry) {
 #[test]
 fn deregistration_after_a_crash_removes_the_old_registration_everywhere() {
     let (mut b, mut c) = withdrawn_elsewhere();
-    b.distro_set_present(vec![("c".into(), 1)]);
+    see_crash(&mut b);
     b.distro_end_moves(NOW_MS + 4000);
     replicate(&mut b, &mut c, NOW_MS + 4000);
     assert_eq!((listed_ips(&mut b).len(), listed_ips(&mut c).len()), (0, 0));
 }
 
 #[test]
-fn deregistration_without_a_majority_needs_an_ended_owner_and_no_pause() {
+fn deregistration_needs_an_ended_owner_and_no_pause() {
     for (ended, paused_ms, listed_count) in [("a", 0, 0), ("c", 0, 1), ("a", 3500, 1)] {
         let (mut b, _) = withdrawn_elsewhere();
-        b.distro_report_state(false, NOW_MS + 4000, 3000);
+        b.distro_report_state(true, NOW_MS + 4000, 3000);
         b.distro_set_present(Vec::new());
         b.distro_set_ended(vec![ended.into()]);
         b.distro_end_moves(NOW_MS + 4000 + paused_ms);
@@ -258,9 +285,9 @@ fn replaced_publication_is_not_announced_without_a_withdrawal() {
 }
 
 #[test]
-fn withdrawal_of_a_replaced_publication_waits_until_the_node_is_current() {
+fn withdrawal_of_a_replaced_publication_waits_during_a_pause() {
     let (mut b, _) = replaced_after_restart();
-    b.distro_report_state(false, NOW_MS + 2, 3000);
+    b.distro_report_state(true, NOW_MS + 2, 500);
     deregister(&mut b);
     assert!(!sends_removal(&mut b, NOW_MS + 1000));
     b.distro_report_state(true, NOW_MS + 2000, 3000);
@@ -278,10 +305,11 @@ fn replaced_publication_is_forgotten_after_a_minute_or_when_its_owner_answers() 
 }
 
 #[test]
-fn deregistration_long_before_a_crash_leaves_the_grace_period() {
+fn deregistration_does_not_count_against_an_owner_that_answers_after_it() {
     let (mut b, _) = withdrawn_elsewhere();
-    b.distro_set_present(vec![("c".into(), 1)]);
-    b.distro_end_moves(NOW_MS + 11_000);
+    b.distro_note_answer(("a", 1));
+    see_crash(&mut b);
+    b.distro_end_moves(NOW_MS + 4000);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"]);
 }
 
@@ -306,7 +334,7 @@ fn listed_after_crash(writes: &[&[u8]], closes: bool) -> Vec<String> {
     if closes {
         b.close_connection(1, NOW_MS + 2);
     }
-    b.distro_set_present(vec![("c".into(), 1)]);
+    see_crash(&mut b);
     b.distro_end_moves(NOW_MS + 4000);
     replicate(&mut b, &mut c, NOW_MS + 4000);
     assert_eq!(listed_ips(&mut b), listed_ips(&mut c));
@@ -317,12 +345,13 @@ fn listed_after_crash(writes: &[&[u8]], closes: bool) -> Vec<String> {
 fn instance_that_a_client_leaves_out_after_a_crash_is_removed_everywhere() {
     assert_eq!(listed_after_crash(&[&[1, 2], &[2]], false), ["10.0.0.2"]);
     assert_eq!(listed_after_crash(&[&[1, 2], &[3]], false), ["10.0.0.3"]);
-    assert_eq!(listed_after_crash(&[&[2]], false), ["10.0.0.2"]);
     assert!(listed_after_crash(&[&[1, 2], &[]], false).is_empty());
 }
 
 #[test]
 fn other_clients_and_closed_connections_leave_the_grace_period() {
     assert_eq!(listed_after_crash(&[&[3], &[]], false), ["10.0.0.1", "10.0.0.2"]);
+    assert_eq!(listed_after_crash(&[&[2]], false), ["10.0.0.1", "10.0.0.2"]);
+    assert_eq!(listed_after_crash(&[&[2], &[]], false), ["10.0.0.1", "10.0.0.2"]);
     assert_eq!(listed_after_crash(&[&[1, 2], &[1, 2, 3]], true), ["10.0.0.1", "10.0.0.2"]);
 }

@@ -1,9 +1,8 @@
 //! Lists in two sites, and the removal of instances whose owner is lost.
 
 use super::super::super::{Instance, MetadataChange, Publisher, Registry, Sites, View};
-use super::{KEY, NOW_MS, changes, instance, listed_ips, node, node_incarnation, register, repair, replicate};
+use super::{KEY, NOW_MS, changes, instance, listed_ips, node, node_incarnation, register, replicate};
 use super::{register_address, service_info};
-use crate::limits::DISTRO_REMOVAL_MS;
 use serde_json::{Value, json};
 
 const NAMESPACE: (&str, &str, &str) = (KEY.0, "", "");
@@ -205,7 +204,6 @@ fn removal_for_a_lost_owner_reaches_the_others_and_ends_if_it_lives() {
     b.distro_apply(&removal, NOW_MS).unwrap();
     assert_eq!([&mut a, &mut b, &mut c].map(|each| listed_ips(each).len()), [0, 1, 0]);
 
-    a.distro_forget_removals(NOW_MS + DISTRO_REMOVAL_MS, 0);
-    repair(&mut b, ("b", 1), &mut a, NOW_MS + DISTRO_REMOVAL_MS);
+    replicate(&mut b, &mut a, NOW_MS + 1);
     assert_eq!(listed_ips(&mut a), ["x"]);
 }
