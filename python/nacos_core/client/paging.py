@@ -80,10 +80,14 @@ class PagedList:
         self._failures_count = 0
         self._is_whole = False
 
-    async def read(self) -> list[Any]:
-        """Return each row once. Raise ``IncompleteList``, or as the request does."""
+    async def read(self, keep: Callable[[Any], Any] | None = None) -> list[Any]:
+        """Return each row once. Raise ``IncompleteList``, or as the request does.
+
+        Args:
+            keep: returns the needed part of a row, because some lists have whole contents.
+        """
         while not self._is_whole:
-            await self._read_page()
+            await self._read_page(keep)
         return list(self._reading.rows.values())
 
     def iterate[Item](
@@ -93,7 +97,7 @@ class PagedList:
         seen = set[Hashable]()
 
         async def read(position: str) -> Page[Item]:
-            rows, total = await self._read_page()
+            rows, total = await self._read_page(lambda _: None)
             new = [each for key, each in rows.items() if key not in seen]
             seen.update(rows)
             if progress and new and total:
@@ -102,7 +106,7 @@ class PagedList:
 
         return Items(read)
 
-    async def _read_page(self) -> tuple[dict[Hashable, Any], int]:
+    async def _read_page(self, keep: Callable[[Any], Any] | None) -> tuple[dict[Hashable, Any], int]:
         """Return the rows of the next page, and the total that the server names."""
         reading = self._reading
         size = max(self._size - self._failures_count, 1)  # a real repetition must not always lie across two pages
@@ -110,7 +114,7 @@ class PagedList:
         listed, total = page.get(self._listing.rows_field) or [], int(page.get(self._listing.total_field) or 0)
         rows = {self._listing.identify(each): each for each in listed}
         reading.has_repetition |= not reading.rows.keys().isdisjoint(rows)
-        reading.rows |= rows
+        reading.rows |= rows if keep is None else {key: keep(each) for key, each in rows.items()}
         reading.totals.add(total)
         reading.pages_count += 1
         reading.rows_count += len(listed)

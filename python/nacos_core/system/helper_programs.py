@@ -136,7 +136,10 @@ class HelperProgram:
 
     def run_blocking(self, requests: bytes, limits: Limits) -> subprocess.CompletedProcess[bytes]:
         """Run the program to its end, for a command. It stays at the terminal, so Ctrl-C ends both."""
-        return subprocess.run(self._build_command(limits), input=self.first_line + requests, capture_output=True)
+        ended = subprocess.run(self._build_command(limits), input=self.first_line + requests, capture_output=True)
+        if _CAUSE.encode() in ended.stderr and ended.returncode == 1:  # its caller explains limits and signals
+            self.log_end(ended.returncode, ended.stderr, limits)
+        return ended
 
     def _build_command(self, limits: Limits | None) -> list[str]:
         if not has_interpreter():

@@ -80,8 +80,9 @@ async def list_tenant(server: AnyServer, namespace: str, *, tenant: str = "") ->
     of_values = ""
     if server.gives_finished and await server.has_values():  # a change of a value leaves the templates as they are
         of_values = " " + digest_of([each.revision for each in await list_values(server.admin, namespace)])
-    for items in batched(await server.read_list(CONFIGS, path, query, page_count), page_count, strict=False):
-        yield {_key(each): _read_listed(each, of_values) for each in items}
+    rows = await server.read_list(CONFIGS, path, query, page_count, lambda it: (_key(it), _read_listed(it, of_values)))
+    for items in batched(rows, page_count, strict=False):
+        yield dict(items)
 
 
 def _key(item: dict[str, Any]) -> Key:

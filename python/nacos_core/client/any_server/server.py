@@ -109,8 +109,10 @@ class AnyServer:
         else:  # a search with "blur" takes the namespace as a pattern
             path = "/nacos/v3/admin/cs/config/list" if self.version == 3 else "/nacos/v1/cs/configs"
             query = {"search": "blur", "dataId": ""} | self.place("*", "")
-        rows = await self.read_list(CONFIGS, path, query)
-        return {namespace_of(each.get("namespaceId") or each.get("tenant")) for each in rows}
+        ids = await self.read_list(
+            CONFIGS, path, query, PAGE_COUNT, lambda it: it.get("namespaceId") or it.get("tenant")
+        )
+        return set(map(namespace_of, ids))
 
     async def count_unlisted(self) -> int | None:
         """Return the number of configurations in namespaces that were never created; None if it is not known."""
@@ -192,11 +194,12 @@ class AnyServer:
         path: str,
         parameters: dict[str, str],
         size: int = PAGE_COUNT,
+        keep: Callable[[Any], Any] | None = None,
         is_enough: Callable[[Sequence[Any]], bool] | None = None,
     ) -> list[Any]:
         """Return the rows of all pages of a list. See ``PagedList``."""
         pages = PagedList(lambda page: self.admin.request("GET", path, parameters | page), listing, size, is_enough)
-        return await pages.read()
+        return await pages.read(keep)
 
 
 async def open_server(admin: AdminApi) -> AnyServer:
