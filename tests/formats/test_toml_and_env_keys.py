@@ -10,10 +10,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core.formats.comparison.pairs import Pair
+from nacos_core.formats.documents import load_toml
 from nacos_core.formats.keys.content import KeyedContent
 from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.results.keys import ItemEdit, KeyEdit
 
 SERVERS = '[[s]] # first\nhost = "a"\n\n[s.tls]\non = true\n\n# second\n[[s]]\nhost = "b"\n\n[db]\npool = 1\n'
@@ -238,3 +240,10 @@ def test_variable_is_written_as_all_versions_of_dotenv_read_it(value, line):
 def test_change_that_older_dotenv_would_misread_is_refused(text, change):
     with pytest.raises(Uncertain, match="ends with a backslash"):
         edit("env", text, change)
+
+
+@pytest.mark.parametrize("count", [256, 450, 5000])
+def test_toml_has_one_limit_of_depth_for_all_parsers(count):
+    assert load_toml("a = " + "[" * 255 + "]" * 255)
+    with pytest.raises(Malformed, match="nested too deeply"):
+        load_toml("a = " + "[" * count + "]" * count)

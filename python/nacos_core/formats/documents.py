@@ -3,11 +3,15 @@
 import json
 import sys
 from collections.abc import Callable
-from typing import Any
+from itertools import chain
+from typing import Any, Final
 
 import msgspec
 
-from nacos_core.formats.parse_errors import Malformed, check_toml_keys, describe_place, explain_toml
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
+
+_TOML_DEPTH_MAX: Final = 256
+"""Below the limits of the parsers, which differ."""
 
 
 def decode_json(content: bytes, type: Any = Any) -> Any:
@@ -46,9 +50,17 @@ def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[st
 
     check_toml_keys(text)
     try:
-        return tomllib.loads(text, parse_float=read_float)
+        table = tomllib.loads(text, parse_float=read_float)
     except ValueError as error:
         raise explain_toml(error, text) from None
+    except RecursionError:
+        raise Malformed(TOO_DEEP) from None
+    level: list[Any] = [table]
+    for _ in range(_TOML_DEPTH_MAX):
+        values = chain.from_iterable(each.values() if isinstance(each, dict) else each for each in level)
+        if not (level := [each for each in values if isinstance(each, dict | list)]):
+            return table
+    raise Malformed(TOO_DEEP)
 
 
 def describe_offset(content: bytes, offset: int) -> str:
