@@ -190,7 +190,7 @@ CLOSED = ("left", "connection-closed")
 
 def test_refused_heartbeats_have_their_cause(node: NodeProcess, open_view: OpenView) -> None:
     page = show_events(node, open_view, (16, "left", "heartbeats-refused"), detail="password")
-    expect(lines(page, "Events").last).to_contain_text("Heartbeats refused (the password has changed)")
+    expect(lines(page, "Events").first).to_contain_text("Heartbeats refused (the password has changed)")
 
 
 def test_delay_is_in_words_and_to_scale(node: NodeProcess, open_view: OpenView) -> None:
