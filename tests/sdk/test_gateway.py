@@ -198,7 +198,7 @@ def test_providers_are_replaced_without_a_failure_and_each_end_has_its_reason(tm
 
         for port, events in reports.items():
             site.expect("reports", port, ARRIVED, *events)
-        site.expect("database", dead.getsockname()[1], ARRIVED, "unhealthy check-failed")
+        site.expect("database", dead.getsockname()[1], ARRIVED, "unhealthy check-failed refused")
         new["orders"].close()
         site.expect("orders", new["orders"].port, ARRIVED, "left connection-closed")
         assert "orders.yaml" in [each["dataId"] for each in site.ask("service/configs", "orders")["configs"]]

@@ -351,7 +351,7 @@ MUTANTS = [
     Mutant("abandoned addresses stay", wrong_records(KeepsAbandoned), many_addresses, 20, STALE),
     Mutant("surplus records are never dropped", wrong_records(KeepsSurplus), splits, 25, (*STALE, *STAY)),
     Mutant("removals are forgotten immediately", wrong_records(ForgetsRemovals), bad_links, 20, ("Removals Stay",)),
-    Mutant("one peer gets no changes", _forget_one_peer, default, 5, (*STALE, *STAY)),
+    Mutant("one peer gets no changes", _forget_one_peer, default, 5, (*STALE, *STAY, "Living Owners Win")),
     Mutant("collected changes are lost", method(Machine, "_flush", _lose_gathered), restarts, 5, (*STALE, *STAY)),
     Mutant("digests are not compared", method(Repairs, "compare", _all_is_equal), bad_links, 10, (*STALE, *STAY)),
     Mutant(

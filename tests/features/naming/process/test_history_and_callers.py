@@ -94,7 +94,10 @@ def test_another_member_tells_why_each_instance_has_gone(tmp_path, connect):
 
         wait_until(lambda: "left heartbeats-missed" in story(reader, "10.0.0.3"))
         wait_until(lambda: len(story(reader, "127.0.0.1", serviceName="database")) > 1)
-        assert story(reader, "127.0.0.1", serviceName="database") == ["arrived registered", "unhealthy check-failed"]
+        assert story(reader, "127.0.0.1", serviceName="database") == [
+            "arrived registered",
+            "unhealthy check-failed refused",
+        ]
         assert story(reader, "10.0.0.1") == ["arrived registered", "left deregistered"]
         assert story(reader, "10.0.0.2") == ["arrived registered", "left connection-closed"]
         closed = ask(reader, "history", ip="10.0.0.2", limit=1)
