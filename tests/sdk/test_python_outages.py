@@ -17,6 +17,8 @@ KIND = test_python.kind_of(3)
 NAMES = [f"listener-{number}" for number in range(12)]
 FILE = "outages.properties"
 PROMISED_S = 10
+SECOND_ATTEMPT_S = 6
+"""A client that connects twice may give up one attempt after 5 s, and then replaces its connection once more."""
 OUTAGE_S = 14
 """The clients also fail a health check meanwhile, so that they connect twice afterwards."""
 
@@ -33,6 +35,20 @@ def restart_each(cluster):
         node.stop()
         node.launch()
         wait_ready(node)
+
+
+def wait_connected(clients):
+    """Wait until all clients keep their connections. The promise is for connected applications."""
+
+    def list_connections():
+        return [each.call("config_connection") for each in clients.values()]
+
+    def are_steady():
+        before = list_connections()
+        time.sleep(SECOND_ATTEMPT_S)
+        return all(before) and before == list_connections()
+
+    wait_until(are_steady, PATIENCE_S, lambda: str(list_connections()))
 
 
 def find_deaf(cluster, clients, content):
@@ -54,7 +70,7 @@ def find_named(cluster):
 @pytest.mark.sdk
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("members_count", [1, 3])
+@pytest.mark.parametrize("members_count", [3, 1])
 def test_status_names_the_clients_whose_callback_is_missing(members_count, command_of, tmp_path):
     command = command_of(KIND)
     with ClusterProcess(tmp_path, count=members_count) as cluster, ExitStack() as stack:
@@ -71,8 +87,7 @@ def test_status_names_the_clients_whose_callback_is_missing(members_count, comma
         assert clients[NAMES[0]].call("cancel_listening"), "the others cancel only by chance"
         for number, outage in enumerate((kill_all, restart_each, kill_all, restart_each)):
             outage(cluster)
-            for client in clients.values():  # the promise is for connected applications
-                wait_until(lambda client=client: client.call("server_is_up"), PATIENCE_S, client.describe)
+            wait_connected(clients)
             deaf = find_deaf(cluster, clients, f"change {number}")
             print(f"{outage.__name__}: without a callback: {sorted(deaf)}")
             assert NAMES[0] in deaf

@@ -118,6 +118,11 @@ class Program:
         """Return whether the SDK has ended its own task for all listeners, by closing a connection during its call."""
         return self.config.grpc_client_proxy.listen_task.cancelled()
 
+    async def config_connection(self) -> str | None:
+        """Return the id of the connection for configurations, or None while the SDK doubts it."""
+        client = await self.config.grpc_client_proxy.fetch_rpc_client()
+        return client.current_connection.get_connection_id() if client.is_running() else None
+
     async def cancel_listening(self) -> bool:
         """End that task, as the SDK does only by chance."""
         return self.config.grpc_client_proxy.listen_task.cancel()

@@ -274,6 +274,7 @@ def test_waking_does_not_depend_on_other_namespaces(site, small_budget, monkeypa
     for _ in range(6 * has_clients):
         connect_young(site, "other")
     site.hear(client := connect_young(site), 3)
+    site.publish("first", tenant="other")
     site.publish("b")
     site.publish(*name_files(60), tenant="other")
     assert site.hear(client, 0.5) == ["b"]

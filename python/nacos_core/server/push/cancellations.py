@@ -3,8 +3,8 @@
 On each later connection, such a client looks like one that never had listeners. Only its past tells them apart. So the
 members remember the origins whose connections have listened, through restarts and for each other.
 
-A sound client that connects twice can leave one connection open, and use only the other. The abandoned one still responds
-to pushes, but never sends anything by itself. A connection in use sends a health check every 5 s.
+A sound client that connects twice can leave one connection open, and use only the other. The abandoned one still
+responds to pushes, but never sends anything by itself. A connection in use sends a health check every 5 s.
 """
 
 import hashlib
