@@ -115,6 +115,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("client.locks", blocking.BlockingLockClient, "client.locks"),
             Entry("LiveSettings", nacos_core.LiveSettings, "settings"),
             Entry("HeldLock", nacos_core.HeldLock, "lock"),
+            Entry("Leader", nacos_core.Leader, "leader"),
             Entry("Changes", blocking.Changes, "changes"),
             Entry("open_client", nacos_core.open_client),
             Entry("Client", nacos_core.Client, "client"),

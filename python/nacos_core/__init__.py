@@ -6,6 +6,7 @@ Clients, also for Nacos itself:
     Config          a configuration
     LiveSettings    typed settings that reload
     HeldLock        a lock with its fencing token
+    Leader          a candidate, of which only one leads
     Service         a service with its instances, each an Instance
     Change          the result of an operator's write
     Steps           how a change reaches its clients in steps
@@ -67,6 +68,7 @@ if TYPE_CHECKING:
         HeldLock,
         Instance,
         InvalidSettings,
+        Leader,
         LiveSettings,
         LockLost,
         LockTimeout,
@@ -128,6 +130,7 @@ __all__ = [
     "Instance",
     "InvalidParameter",
     "InvalidSettings",
+    "Leader",
     "LiveSettings",
     "LockLost",
     "LockTimeout",
@@ -162,7 +165,7 @@ __all__ = [
 _MODULES: Final = {
     **dict.fromkeys(("AccessDenied", "ClientClosed", "NotFound", "ServerRefused", "Unreachable"), "client.errors"),
     **dict.fromkeys(("BlockingClient", "connect"), "client.blocking"),
-    **dict.fromkeys(("Client", "Config", "open_client", "HeldLock", "LiveSettings"), "client"),
+    **dict.fromkeys(("Client", "Config", "open_client", "HeldLock", "Leader", "LiveSettings"), "client"),
     **dict.fromkeys(("InvalidSettings", "LockLost", "LockTimeout"), "client.errors"),
     **dict.fromkeys(("BlockingCluster", "BlockingNode", "EmbeddedCluster", "open_cluster"), "node.opening"),
     **dict.fromkeys(("Instance", "Service"), "domain.naming.model"),

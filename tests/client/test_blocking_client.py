@@ -6,8 +6,10 @@ import subprocess
 import sys
 import threading
 import traceback
+from annotationlib import Format
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -114,11 +116,12 @@ def test_methods_are_those_of_asynchronous_client(blocking: type, original: type
         found = inspect.getmembers(of, inspect.isfunction)
         return {name: method for name, method in found if not name.startswith("_") and name not in INTERNAL}
 
+    describe = partial(inspect.signature, annotation_format=Format.FORWARDREF)
     assert methods(blocking).keys() == methods(original).keys()
     for name, method in methods(blocking).items():
-        assert inspect.signature(method).parameters == inspect.signature(methods(original)[name]).parameters
+        assert str(describe(method)).partition(" -> ")[0] == str(describe(methods(original)[name])).partition(" -> ")[0]
         assert inspect.getdoc(method) == inspect.getdoc(methods(original)[name])
-        assert "Async" not in str(inspect.signature(method)), name
+        assert "Async" not in str(describe(method)), name
 
 
 def test_connect_and_open_client_take_the_same_arguments() -> None:

@@ -1,16 +1,20 @@
 """The locks of the client, against servers for tests."""
 
+import os
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
+import anyio
 import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core.client import locks
+from nacos_core.client import lock_claims as locks
 from nacos_core.client.errors import ServerRefused
 from support import stopped
-from support.cluster_process import wait_until
+from support.cluster_process import ClusterProcess, wait_until
 from support.patience import PATIENCE_S
 
 
@@ -72,10 +76,19 @@ def test_lock_is_renewed(server, client_clock, client) -> None:
 
 def test_paused_process_is_not_sure_of_a_long_lease(client, monkeypatch) -> None:
     """The server frees the lock of a silent client, which reads the end of its connection only later."""
-    with client.locks.hold("job", lease_seconds=600) as lock, monkeypatch.context() as paused:
-        clock, thread = locks.monotonic_seconds, threading.current_thread()
-        paused.setattr(locks, "monotonic_seconds", lambda: clock() + 30 * (threading.current_thread() is thread))
-        assert not lock.is_held
+
+    def work() -> None:
+        with client.locks.hold("job", lease_seconds=600) as lock:
+            with monkeypatch.context() as paused:
+                clock, own = locks.monotonic_seconds, threading.current_thread()
+                paused.setattr(locks, "monotonic_seconds", lambda: clock() + 30 * (threading.current_thread() is own))
+                assert not lock.is_held
+            assert lock.is_held
+
+    with pytest.raises(nacos_core.LockLost, match="not surely held"):
+        work()
+    with client.locks.hold("job", wait_seconds=0):
+        pass  # it was released
 
 
 def test_lost_lock_is_reported_and_does_not_free_the_next_holder(server, client) -> None:
@@ -96,10 +109,31 @@ def test_lock_and_token_survive_the_loss_of_the_member() -> None:
             token, url = lock.token, client.server
             cluster.kill(cluster.addresses.index(url.removeprefix("http://")))
             cluster.leader()
-            wait_for(lambda: client.server not in (None, url) and lock.is_held)
+            wait_for(lambda: client.server not in (None, url) and lock._is_sure())
             cluster.advance(seconds=30)
             assert cluster[cluster.leader()].locks.holder("job").token == token == lock.token
         assert cluster[cluster.leader()].locks.holder("job") is None
+
+
+@pytest.mark.process
+def test_orderly_stop_of_the_member_does_not_interrupt_a_job(tmp_path, monkeypatch) -> None:
+    async def renew_late(claim, operation, *arguments, extend=locks.Claim._extend, **more):
+        while operation == "RENEW" and claim.lock._connection.is_usable:  # noqa: ASYNC110 - as during an election
+            await anyio.sleep(0.05)
+        return await extend(claim, operation, *arguments, **more)
+
+    monkeypatch.setattr(locks.Claim, "_extend", renew_late)
+    with ClusterProcess(tmp_path) as cluster, ThreadPoolExecutor(1) as threads:
+        cluster.start()
+        with (
+            nacos_core.connect(cluster.members, request_timeout_seconds=PATIENCE_S) as client,
+            client.locks.hold("job") as lock,
+        ):
+            first = lock._connection
+            stopping = threads.submit(next(each for each in cluster.nodes if each.address in client.server).end)
+            while lock._connection is first or not stopping.done():
+                assert lock.is_held
+                time.sleep(0.0005)
 
 
 @pytest.mark.thorough
@@ -118,10 +152,83 @@ def test_server_without_renewal_never_gets_a_late_release(client, monkeypatch) -
             assert lock.token is None
             wait_for(lambda: not lock.is_held)
 
-    monkeypatch.setattr(locks._Claim, "_send", answer_as_nacos)
+    monkeypatch.setattr(locks.Claim, "_send", answer_as_nacos)
     with pytest.raises(nacos_core.LockLost, match="without a renewal"):
         work()
     assert "RELEASE" not in sent
+
+
+def test_lock_belongs_to_its_namespace_and_a_timeout_names_the_holder(server, client) -> None:
+    with (
+        server.client(namespace="dev") as dev,
+        server.client(namespace="prod") as prod,
+        dev.locks.hold("job"),
+        prod.locks.hold("job", wait_seconds=0),
+        client.locks.hold("job", wait_seconds=0),
+    ):
+        assert all(server.locks.holder(key) for key in ("job", "@dev/job", "@prod/job"))
+        holder = rf"job is not free within 0 s: 127.0.0.1 has it, on .+ pid {os.getpid()}$"
+        for shared in (False, True):
+            with (
+                pytest.raises(nacos_core.LockTimeout, match=holder),
+                prod.locks.hold("job", wait_seconds=0, shared=shared),
+            ):
+                pytest.fail("the lock is taken")
+
+
+def test_lock_needs_a_right_in_its_namespace() -> None:
+    def may_hold(user, namespace, key="job", **options) -> bool:
+        try:
+            with (
+                nacos_core.connect(server.address, namespace=namespace, username=user, password="Password-2") as own,
+                own.locks.hold(key, **options),
+            ):
+                return True
+        except nacos_core.AccessDenied:
+            return False
+
+    with stopped.server(auth=True) as server, server.client() as admin:
+        admin.namespaces.create("dev")
+        for user in ("ann", "nobody"):
+            admin.users.create(user, "Password-2")
+        admin.roles.grant("devs", "ann")
+        admin.permissions.grant("devs", "dev:*:*", "r")
+        assert may_hold("ann", "dev")
+        assert may_hold("ann", "dev", shared=True), "as a Java client"
+        assert not may_hold("ann", "prod")
+        assert not may_hold("ann", "public")
+        assert not may_hold("ann", "dev", "@prod/job", shared=True)
+        assert not may_hold("nobody", "public", shared=True)
+        with (
+            nacos_core.connect(server.address, username="nobody", password="Password-2") as own,
+            pytest.raises(nacos_core.AccessDenied),
+            own.locks.lead("job"),
+        ):
+            pytest.fail("it may not stand")
+
+
+def test_one_candidate_leads_until_it_stops(server, client) -> None:
+    told = []
+    with ExitStack() as first_block, ExitStack() as second_block:
+        first = first_block.enter_context(client.locks.lead("job"))
+        second = second_block.enter_context(client.locks.lead("job", on_change=told.append))
+        assert (first.is_leader, second.is_leader, second.token, told) == (True, False, None, [])
+        token = first.token
+        first_block.close()
+        wait_for(lambda: told == [True])
+        assert (first.is_leader, second.is_leader, second.token > token) == (False, True, True)
+    assert server.locks.holder("job") is None
+    assert told == [True]
+
+
+def test_leader_learns_of_its_loss_and_stands_again(server, client, monkeypatch) -> None:
+    monkeypatch.setattr(locks, "_RENEWAL_SECONDS_MAX", 0.05)
+    told = []
+    with client.locks.lead("job", on_change=lambda it: told.append((it, client.config.get("a")))) as leader:
+        token = leader.token
+        assert server.locks.release("job")
+        wait_for(lambda: len(told) == 3)
+        assert ([each for each, _ in told], leader.is_leader, leader.token > token) == ([True, False, True], True, True)
 
 
 @pytest.mark.parametrize(

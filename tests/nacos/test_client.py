@@ -91,11 +91,11 @@ def test_lock_has_one_holder(nacos: Nacos, client: Any) -> None:
     key = nacos.unique("report")
     with nacos.connect() as other:
         other.config.get("first")
-        with client.locks.hold(key, wait_seconds=0, lease_seconds=600) as lock:
+        with client.locks.hold(key, wait_seconds=0, lease_seconds=600, shared=True) as lock:
             assert (lock.is_held, lock.token) == (True, None)
-            with pytest.raises(LockTimeout), other.locks.hold(key, wait_seconds=0):
+            with pytest.raises(LockTimeout), other.locks.hold(key, wait_seconds=0, shared=True):
                 pass
-        with other.locks.hold(key, wait_seconds=0, lease_seconds=600) as lock:
+        with other.locks.hold(key, wait_seconds=0, lease_seconds=600, shared=True) as lock:
             assert lock.is_held
 
 

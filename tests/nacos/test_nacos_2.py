@@ -77,7 +77,7 @@ def test_client_reads_its_own_writes(nacos: Nacos, namespace: str, monkeypatch: 
         assert client.naming.select_one("web").port == 1
         client.naming.deregister("web", "127.0.0.1", 1)
         assert client.naming.select_one("web") is None
-        with pytest.raises(ServerRefused, match="no locks"), client.locks.hold("report", wait_seconds=0):
+        with pytest.raises(ServerRefused, match="no locks"), client.locks.hold("report", wait_seconds=0, shared=True):
             pass
 
 

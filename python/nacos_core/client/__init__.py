@@ -33,7 +33,8 @@ from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, Outcome
 if TYPE_CHECKING:
     from nacos_core.client.config import Config, ConfigClient
     from nacos_core.client.live import LiveSettings
-    from nacos_core.client.locks import HeldLock, LockClient
+    from nacos_core.client.lock_claims import HeldLock
+    from nacos_core.client.locks import Leader, LockClient
     from nacos_core.client.naming import NamingClient
     from nacos_core.client.opening import Client, open_client
     from nacos_core.client.services import ServiceName
@@ -54,6 +55,7 @@ __all__ = [
     "HeldLock",
     "Instance",
     "InvalidSettings",
+    "Leader",
     "LiveSettings",
     "LockClient",
     "LockLost",
@@ -78,7 +80,8 @@ _MODULES: Final = {
     "Config": "client.config",
     "ConfigClient": "client.config",
     "LiveSettings": "client.live",
-    "HeldLock": "client.locks",
+    "HeldLock": "client.lock_claims",
+    "Leader": "client.locks",
     "LockClient": "client.locks",
     "NamingClient": "client.naming",
     "Client": "client.opening",

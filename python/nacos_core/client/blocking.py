@@ -185,7 +185,7 @@ class _Background:
     async def _serve(self) -> None:
         try:
             async with self._open() as client:
-                client.config._calls_in_thread = True
+                client.config._calls_in_thread = client.locks._calls_in_thread = True
                 for settings in self._inherited:
                     client.config._reload(settings)
                     self.adopt(settings)
@@ -283,9 +283,10 @@ class BlockingNamingClient(_Part[Services]):
 
 
 class BlockingLockClient(_Part[LockClient]):
-    """The locks of the cluster."""
+    """The locks of the namespace."""
 
     hold = blocking_block(LockClient.hold)
+    lead = blocking_block(LockClient.lead)
 
 
 class BlockingClient:
@@ -301,7 +302,7 @@ class BlockingClient:
     naming: BlockingNamingClient
     """The services of the namespace."""
     locks: BlockingLockClient
-    """The locks of the cluster."""
+    """The locks of the namespace."""
     keys: LazyPart[BlockingKeys] = LazyPart("keys", "Keys")
     values: LazyPart[BlockingValues] = LazyPart("values", "Values")
     gray: LazyPart[BlockingGrayReleases] = LazyPart("gray", "GrayReleases")

@@ -90,6 +90,8 @@ class Connection:
         """Set when the server has asked the client to use another one, and when the connection has ended."""
         self.redirect: tuple[str, str] | None = None
         """Host and HTTP port of the server to which this server redirects the client."""
+        self.was_sent_away = False
+        """Whether the server has asked the client to use another one."""
         self.abilities: set[str] = set()
         """The optional requests that the server has announced."""
 
@@ -239,6 +241,7 @@ class Connection:
         if type == "ConnectResetRequest":
             reset = msgspec.json.decode(body, type=_Reset)
             self.redirect = (reset.server_ip, str(reset.server_port)) if reset.server_ip else None
+            self.was_sent_away = True
             self.must_leave.set()
 
     def _end(self, reason: str) -> None:

@@ -102,7 +102,7 @@ class LockTimeout(ClientError, TimeoutError):
 
 
 class LockLost(ClientError):
-    """A lock has ended before the end of its block, so another holder may have had it meanwhile."""
+    """A lock has ended or was in doubt before the end of its block, so another holder may have had it meanwhile."""
 
 
 def refine(refusal: ServerRefused, kind: str | None) -> NacosCoreError:

@@ -1,19 +1,17 @@
 """Typed settings that follow configurations, and stay valid whatever is published (docs/reference/python.md)."""
 
-import asyncio
 import logging
 import os
-from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
-from functools import partial
-from inspect import isawaitable
 from typing import TYPE_CHECKING, Final, Protocol
 
 import anyio
 from anyio.abc import TaskGroup
 
-from nacos_core.client import reasons, threads
+from nacos_core.client import reasons
 from nacos_core.client.cache import Cache
+from nacos_core.client.callbacks import call_back
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.client.outages import Outages
@@ -239,10 +237,7 @@ class LiveSettings[Value]:
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(self._notice_slow_callback)
             try:
-                if self._calls_in_thread:  # so that it can use the blocking client
-                    await threads.run_callback(partial(_call_to_end, callback), argument)
-                elif isawaitable(result := callback(argument)):
-                    await result
+                await call_back(callback, argument, in_thread=self._calls_in_thread)
             except Exception as error:
                 _logger.exception("a callback of the settings %s has failed", ", ".join(self._names))
                 failure = error
@@ -253,19 +248,6 @@ class LiveSettings[Value]:
         await anyio.sleep(CLIENT_CALLBACK_SECONDS)
         error = TimeoutError(f"a callback has not returned within {CLIENT_CALLBACK_SECONDS:g} s")
         self._outages.lose([self], error, f"the settings {', '.join(self._names)}")
-
-
-def _call_to_end(callback: Callable[..., object], argument: object) -> None:
-    """Run a callback of a blocking client. Neither its coroutine nor its exit may reach the client's event loop."""
-
-    async def finish(work: Awaitable[object]) -> None:
-        await work
-
-    try:
-        if isawaitable(result := callback(argument)):
-            asyncio.run(finish(result))
-    except (SystemExit, KeyboardInterrupt, asyncio.CancelledError) as error:
-        raise RuntimeError("a callback cannot end the program: send it a signal") from error
 
 
 def _differ(new: object, old: object) -> bool:

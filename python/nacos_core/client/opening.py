@@ -55,7 +55,7 @@ class Client:
     naming: Services
     """The services of the namespace."""
     locks: LockClient
-    """The locks of the cluster."""
+    """The locks of the namespace."""
     keys: LazyPart[Keys] = LazyPart("keys", "Keys")
     values: LazyPart[Values] = LazyPart("values", "Values")
     gray: LazyPart[GrayReleases] = LazyPart("gray", "GrayReleases")
@@ -213,7 +213,7 @@ async def run_client(
     async with aclosing(session), open_tasks() as tasks:
         config = Configurations(session, disk_cache, namespace, tasks)
         client: Client = Client(config, naming, session, namespace)
-        client.locks = LockClient(session, tasks)
+        client.locks = LockClient(session, tasks, namespace)
         session.outages.finders += (config._list_parts, naming._list_parts, naming.watches._list_parts)
         # Ctrl-C cancels all tasks, but the deregistrations still need the connection.
         tasks.start_soon(_run_within, connected := anyio.CancelScope(shield=True), session.run)

@@ -164,6 +164,11 @@ class Session:
         return None if self._current is None else self._current.server
 
     @property
+    def connection(self) -> Connection | None:
+        """Return the current connection; None if there is none."""
+        return None if self._current is None else self._current.connection
+
+    @property
     def connection_number(self) -> int:
         """Return the sequence number of the current connection; 0 if there is none."""
         return 0 if self._current is None else self._current.number

@@ -114,13 +114,21 @@ def check_not_read_only(context: Context, request: Request) -> None:
         note_need(context, request, "a role that may do more than read")
 
 
+def check_any_role(context: Context, request: Request) -> None:
+    """Raise ``Denied`` for users without a role."""
+    if request.user is not None and _roles(context).lacks_roles(request.user):
+        if not needs_no_login(context, request):
+            raise Denied(f"{REFUSED} User '{request.user}' has no role.")
+        note_need(context, request, "a role")
+
+
 def check_user(context: Context, request: HttpRequest, user: str) -> None:
     """Raise ``Denied`` unless this user or an administrator calls."""
     if not needs_no_login(context, request) and request.user != user and not is_administrator(context, request):
         raise Denied(f"{REFUSED} Another user's password is changed by the administrator.")
 
 
-def check_namespace(context: Context, request: HttpRequest, namespace: str) -> None:
+def check_namespace(context: Context, request: Request, namespace: str) -> None:
     """Raise ``Denied`` for users without any permission in a namespace."""
     if not may_enter(context, request, namespace):
         raise Denied(f"{REFUSED} User '{request.user}' has no right in namespace {namespace}.")

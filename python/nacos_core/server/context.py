@@ -37,6 +37,9 @@ class Roles(Protocol):
     def may_read_all(self, user: str) -> bool:
         """Return whether a user may read everything except secrets."""
 
+    def lacks_roles(self, user: str) -> bool:
+        """Return whether a user has no role at all."""
+
     def is_read_only(self, user: str) -> bool:
         """Return whether a user may change nothing."""
 

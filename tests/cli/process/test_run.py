@@ -1,5 +1,6 @@
 """`nacos-core run` gives a process its variables, its registration and its signals."""
 
+import os
 import re
 import signal
 import socket
@@ -120,3 +121,34 @@ def test_a_second_signal_does_not_wait_for_callers(agents):
     assert "ending" not in agents.read("log")
     process.terminate()
     assert process.wait() == 7
+
+
+def test_program_runs_only_while_it_has_the_lock(agents):
+    def read_starts():
+        return log.read_text().split() if log.exists() else []
+
+    log = agents.folder / "starts"
+    script = f"echo $0 >>{log}; while sleep 0.05; do :; done"
+    first = agents.start("run", "--lock", "beat", "--", "sh", "-c", script, "first")
+    wait_until(lambda: read_starts() == ["first"])
+    second = agents.start("run", "--lock", "beat", "--", "sh", "-c", f"echo second >>{log}; exit 3")
+    agents.wait_for("waiting for the lock beat")
+    assert read_starts() == ["first"]
+    first.kill()
+    assert (second.wait(PATIENCE_S), read_starts()) == (3, ["first", "second"])
+    assert agents.server.locks.holder("beat") is None
+
+
+@pytest.mark.thorough
+def test_program_ends_at_the_loss_of_its_lock_and_returns(agents):
+    def read_pids():
+        return list(map(int, log.read_text().split())) if log.exists() else []
+
+    log = agents.folder / "pids"
+    script = f'[ -s {log} ] || trap "" TERM; echo $$ >>{log}; while sleep 0.05; do :; done'
+    agents.start("run", "--lock", "beat", "--", "sh", "-c", script)
+    wait_until(read_pids)
+    assert agents.server.locks.release("beat")
+    wait_until(lambda: len(read_pids()) == 2)
+    with pytest.raises(ProcessLookupError):
+        os.kill(read_pids()[0], 0)

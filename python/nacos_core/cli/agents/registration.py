@@ -100,6 +100,11 @@ class Registration:
         if self.cache_seconds is None:
             await anyio.sleep(_CACHE_SECONDS)
 
+    async def leave(self) -> None:
+        """Leave the service at once, because the process has ended."""
+        if self._registered is not None:
+            await self._deregister(self._registered)
+
     async def _wait_for_port(self) -> str:
         while True:
             if ip := await self._probe():

@@ -50,6 +50,7 @@ def _end_by_interrupt() -> None:
     "--env", metavar="DATA_ID", type=kinds.filled, multiple=True, help="configuration with variables; a later one wins"
 )
 @option("--allow", metavar="NAME", multiple=True, help="let it set a variable such as PATH; may be repeated")
+@option("--lock", metavar="NAME", type=kinds.filled, help="run the program only while this process leads")
 @option("--stop-signal", metavar="NAME", type=_read_signal, help="stops the program gracefully, such as QUIT for nginx")
 @_of_instance("--register", metavar="SERVICE:PORT", type=_read_service, multiple=True, help="may be repeated")
 @_of_instance(
@@ -76,6 +77,7 @@ def main(
     env: Sequence[str],
     allow: Sequence[str],
     register: Sequence[tuple[str, int]],
+    lock: str | None,
     stop_signal: int | None,
     group: str,
     **instance: Any,
@@ -94,7 +96,11 @@ def main(
         async with opening as client:
             ports = [Registration(out, client, server, *each, group, **instance) for each in register]
             supervisor = Supervisor(out, ports, stop_signal)
-            return await supervisor.run(program, partial(load_variables, out, client, env, group, allow))
+            start = partial(supervisor.run, program, partial(load_variables, out, client, env, group, allow))
+            if lock is None:
+                return await start()
+            async with client.locks.lead(lock, on_change=supervisor.follow_lead) as leader:
+                return await start(leader)
 
     try:
         return anyio.run(work)

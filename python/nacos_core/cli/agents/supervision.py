@@ -12,6 +12,7 @@ from nacos_core.cli.agents.registration import Registration
 from nacos_core.cli.agents.signal_witness import SignalWitness
 from nacos_core.cli.shared.exit_codes import Finished
 from nacos_core.cli.shared.printer import Printer
+from nacos_core.client.locks import Leader
 from nacos_core.client.opening import open_tasks
 from nacos_core.system.platforms import PLATFORM
 
@@ -19,6 +20,10 @@ from nacos_core.system.platforms import PLATFORM
 _NOT_EXECUTABLE: Final = 126
 _NOT_FOUND: Final = 127
 _SIGNALLED: Final = 128
+
+_LOOK_SECONDS: Final = 0.1
+DEPOSED_SECONDS: Final = 5.0
+"""Time for a program to end after the loss of its lock. Then it is killed, because another one may start."""
 
 
 class Supervisor:
@@ -39,36 +44,83 @@ class Supervisor:
         """As under nohup. They are still passed on, because the process may install a handler."""
         self._drain_signals = {*PLATFORM.stop_signals} - self._ignored | {stop_signal}
         self._stopped_by = 0
+        self._has_ended = anyio.Event()
+        self._is_deposed = False
         self._held_signal = 0
         """The process gets it after the drain."""
         self.is_interrupted = False
         """SIGINT has killed the process."""
 
-    async def run(self, program: Sequence[str], load: Callable[[], Awaitable[dict[str, str]]]) -> int:
-        """Return the exit code after a planned end. A failure raises ``Finished``, so the server sees it as one."""
+    async def run(
+        self, program: Sequence[str], load: Callable[[], Awaitable[dict[str, str]]], leader: Leader | None = None
+    ) -> int:
+        """Return the exit code after a planned end. A failure raises ``Finished``, so the server sees it as one.
+
+        With a ``leader``, the program runs in each of its terms.
+        """
         PLATFORM.keep_exit_codes()
         with PLATFORM.open_signal_receiver(*PLATFORM.passed_signals) as signals:
             async with open_tasks() as tasks:
                 tasks.start_soon(self._receive, signals, tasks)
-                with self._starting:
-                    variables = await load()
-                    await self._prepare(tasks)
-                if self._stopped_by:
-                    return _SIGNALLED + self._stopped_by
-                self._process = self._start(program, variables)
-                tasks.start_soon(self._serve, self._process)
-                code = await anyio.to_thread.run_sync(PLATFORM.wait_for_child, self._process)
+                if PLATFORM.passed_signals:
+                    await tasks.start(self._witness.run, [*PLATFORM.stop_signals, *PLATFORM.passed_signals])
+                while True:
+                    with self._starting:
+                        variables = await self._prepare(load, leader)
+                    if self._stopped_by:
+                        return _SIGNALLED + self._stopped_by
+                    code = await self._run_once(program, variables)
+                    if self._stopped_by or not self._is_deposed:
+                        break
+                    self._starting, self._serving, self._draining = (anyio.CancelScope() for _ in range(3))
         self.is_interrupted = code == -signal.SIGINT
         code = code if code >= 0 else _SIGNALLED - code
         if code and not self._stopped_by:
             raise Finished(code)
         return code
 
-    async def _prepare(self, tasks: TaskGroup) -> None:
-        for each in self._registrations:
-            await each.check_port()
-        if PLATFORM.passed_signals:
-            await tasks.start(self._witness.run, [*PLATFORM.stop_signals, *PLATFORM.passed_signals])
+    async def follow_lead(self, is_leader: bool) -> None:
+        """End the program at the loss of the lead. The lock is released when this returns."""
+        if is_leader or (process := self._process) is None:
+            return
+        self._out.note("the lock is in doubt: stopping the program until this process leads again")
+        self._is_deposed, has_ended = True, self._has_ended
+        self._serving.cancel()
+        self._draining.cancel()
+        PLATFORM.pass_signal(process, self._stop_signal or PLATFORM.termination_signal)
+        with anyio.move_on_after(DEPOSED_SECONDS):
+            await has_ended.wait()
+        if not has_ended.is_set():
+            PLATFORM.kill_child(process)
+            await has_ended.wait()
+
+    async def _prepare(self, load: Callable[[], Awaitable[dict[str, str]]], leader: Leader | None) -> dict[str, str]:
+        """Return the variables once the program may start."""
+        if leader is not None and not leader.is_leader and not self._is_deposed:
+            await load()  # so that a mistake shows before the first term
+        while True:
+            if leader is not None and not leader.is_leader:
+                self._out.note(f"waiting for the lock {leader.key}")
+                while not leader.is_leader:  # noqa: ASYNC110 - it also depends on the clock
+                    await anyio.sleep(_LOOK_SECONDS)
+            variables = await load()
+            for each in self._registrations:
+                await each.check_port()
+            if leader is None or leader.is_leader:
+                return variables
+
+    async def _run_once(self, program: Sequence[str], variables: dict[str, str]) -> int:
+        self._is_deposed, self._has_ended = False, anyio.Event()
+        self._process = process = self._start(program, variables)
+        async with open_tasks() as tasks:
+            tasks.start_soon(self._serve, process)
+            code = await anyio.to_thread.run_sync(PLATFORM.wait_for_child, process)
+        if self._is_deposed:
+            self._process = None
+            for each in self._registrations:
+                await each.leave()
+        self._has_ended.set()
+        return code
 
     def _start(self, program: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
         try:

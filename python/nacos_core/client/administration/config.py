@@ -25,20 +25,20 @@ from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.common.tags import join_tags
 from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
-from nacos_core.results.applies import ApplySummary, ExportedFolder, Plan
-from nacos_core.results.config import (
-    AttachedSchema,
-    BulkResult,
-    Delivery,
-    FoundConfig,
-    HistoryEvent,
-    ListedEvent,
-    StoredConfig,
-)
-from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.one_config import OneConfig
+    from nacos_core.results.applies import ApplySummary, ExportedFolder, Plan
+    from nacos_core.results.config import (
+        AttachedSchema,
+        BulkResult,
+        Delivery,
+        FoundConfig,
+        HistoryEvent,
+        ListedEvent,
+        StoredConfig,
+    )
+    from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 Policy: TypeAlias = Literal["abort", "skip", "overwrite"]
 

@@ -257,6 +257,10 @@ class Accounts:
         """Return whether this user or access token may read everything, including administrative data."""
         return READER_ROLE in self._roles_of(user) or self.is_administrator(user)
 
+    def lacks_roles(self, user: str) -> bool:
+        """Return whether this user or access token has no role at all."""
+        return not self._roles_of(user) and not self.is_first_administrator(user)
+
     def is_read_only(self, user: str) -> bool:
         """Return whether this user or access token must not change anything, not even what every user may change."""
         return self._roles_of(user) == {READER_ROLE} or self.tokens.role_of(user) == ""

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.common.lock_keys import split_key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 from nacos_core.features.locks.model import KINDS, Claimant, Link, Name
@@ -45,9 +46,10 @@ def name_of(key: str | None, lock_type: str | None) -> Name:
     """Return the name of a lock, or raise LockRefused."""
     if lock_type is None or lock_type not in KINDS:
         raise LockRefused(f"lockType {lock_type!r} is not known: {', '.join(KINDS)} are")
-    if key is None or not key.strip():
+    if key is None or not (own := split_key(key)[1]).strip():
         raise LockRefused("the key of the lock is missing")
-    return lock_type, _limited("the key of the lock", key, LOCK_KEY_CHARACTERS_MAX)
+    _limited("the key of the lock", own, LOCK_KEY_CHARACTERS_MAX)
+    return lock_type, key
 
 
 def claimant_of(name: Name, owner: str | None, user: str, address: str, link: Link) -> Claimant:

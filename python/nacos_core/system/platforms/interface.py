@@ -239,6 +239,10 @@ class Platform(ABC):
         """Return the code of the only child when it ends. Meanwhile, process 1 collects the orphans."""
 
     @abstractmethod
+    def kill_child(self, child: subprocess.Popen[bytes]) -> None:
+        """End a child at once, while ``wait_for_child`` waits for it."""
+
+    @abstractmethod
     def kill_with_children(self, process_id: int) -> None:
         """Kill a process that was started ``apart_from_terminal``, and those that it has started."""
 

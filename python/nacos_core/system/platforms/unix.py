@@ -205,6 +205,9 @@ class Unix(Platform):
                 child.returncode = os.waitstatus_to_exitcode(status)
         return child.returncode
 
+    def kill_child(self, child: subprocess.Popen[bytes]) -> None:
+        self.pass_signal(child, signal.SIGKILL)
+
     def kill_with_children(self, process_id: int) -> None:
         with suppress(ProcessLookupError):
             os.killpg(process_id, signal.SIGKILL)

@@ -168,6 +168,9 @@ class Windows(Platform):
     def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:
         return child.wait()
 
+    def kill_child(self, child: subprocess.Popen[bytes]) -> None:
+        self.kill_with_children(child.pid)
+
     def kill_with_children(self, process_id: int) -> None:
         subprocess.run(["taskkill", "/F", "/T", "/PID", str(process_id)], capture_output=True, check=False)
 

@@ -5,7 +5,7 @@ import pytest
 import nacos_core
 import nacos_core.testing
 from features.locks.wire.test_lock_owners import GRACE_S, Owner, is_cut, listed
-from nacos_core.client import locks
+from nacos_core.client import lock_claims as locks
 from nacos_core.features.locks.rules import LOCK_MS_MAX
 from support import stopped
 from support.cluster_process import wait_until
@@ -135,7 +135,7 @@ def test_our_client_resumes_its_lock_after_its_lease(auth: bool, monkeypatch: py
         cluster.kill(0)
         cluster.advance(seconds=100)
         monkeypatch.setattr(locks, "monotonic_seconds", lambda: clock() + 100)
-        assert not lock.is_held
+        assert not lock._is_sure()  # a block that asks would end with LockLost
         cluster.restart(0)
-        wait_for(lambda: lock.is_held)
+        wait_for(lock._is_sure)
         assert cluster[0].locks.holder("job").token == lock.token == token

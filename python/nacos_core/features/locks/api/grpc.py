@@ -6,15 +6,16 @@ from typing import Annotated, Final
 
 import msgspec
 
+from nacos_core.common.lock_keys import split_key
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.features.locks import rules
+from nacos_core.features.locks import model, rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
 from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
 from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.proposals import Result
-from nacos_core.server.authorization import check_not_read_only, is_administrator
+from nacos_core.server.authorization import check_any_role, check_namespace, check_not_read_only, is_administrator
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
 
@@ -38,6 +39,8 @@ class Lock(msgspec.Struct, rename="camel", gc=False):
     waiter_retry: bool | None = None
     fencing_token: Annotated[int, msgspec.Meta(ge=0, le=2**63 - 1)] | None = None
     """Not in Nacos: renew or release only this acquisition."""
+    namespace: str | None = None
+    """Not in Nacos: that of a client which means a bare key as one of ``public``."""
 
 
 class LockOperation(GrpcParameters):
@@ -173,7 +176,7 @@ class _Operation:
     def _claimant(self) -> Claimant:
         request = self._call.request
         link = self._context.own(Claimants).link(request.connection)
-        user, held = request.user or "", self._context.state[Locks].holder(self._key, 0, self._kind)
+        user, held = request.user or "", self._holder()
         # A holder keeps its lock while the members change their mode of authentication.
         if (
             isinstance(held, ClaimedLock)
@@ -183,6 +186,9 @@ class _Operation:
         ):
             user = held.claimant.user
         return rules.claimant_of(self._name, self._lock.owner, user, request.client_ip, link)
+
+    def _holder(self) -> model.Lock | None:
+        return self._context.state[Locks].holder(self._key, 0, self._kind)
 
     def _request_id(self) -> str:
         return rules.request_id(self._call.request_id)
@@ -198,6 +204,8 @@ class _Operation:
         fields: dict[str, object] = {"result": verdict.status == "done"}
         if verdict.token:
             fields["fencingToken"] = verdict.token
+        if verdict.status in ("taken", "waiting") and (held := self._holder()):
+            fields |= {"holder": held.owner, "holderId": held.claimant.name if isinstance(held, ClaimedLock) else ""}
         if not self._is_of_old_client:
             reason = _NOT_OWN if result is False else (_REASONS | {"taken": taken}).get(verdict.status)
             fields["lockResult"] = {
@@ -217,16 +225,25 @@ _OPERATIONS: Final = {
 }
 
 
-# Nacos has no resource for locks: they belong to no namespace.
+def _check_right(call: GrpcCall, lock: Lock) -> None:
+    """Ask for any permission in the namespace of a lock. Java clients name none, whatever their own is."""
+    context, request = call.context, call.request
+    check_not_read_only(context, request)
+    if (namespace := split_key(lock.key or "")[0] or lock.namespace) is not None:
+        check_namespace(context, request, namespace)
+    else:
+        check_any_role(context, request)
+
+
 @grpc_endpoint("LockOperationRequest", "LockOperationResponse", access="identity", refused_code=OVER_THRESHOLD)
 def operate_lock(call: GrpcCall, asked: LockOperation) -> None:
     """Acquire, renew or release a lock, or stop waiting for it. A lock of another user is never the caller's."""
-    check_not_read_only(call.context, call.request)
+    _check_right(call, lock := asked.lock_instance or Lock())
     operation = _OPERATIONS.get(asked.lock_operation_enum or "")
     if operation is None:
         known = ", ".join(_OPERATIONS)
         raise rules.LockRefused(f"lockOperationEnum {asked.lock_operation_enum!r} is not known: {known} are")
-    operation(_Operation(call, asked.lock_instance or Lock()))
+    operation(_Operation(call, lock))
 
 
 def _verdict_of(outcome: object) -> LockResult:
