@@ -118,10 +118,11 @@ def test_lock_and_token_survive_the_loss_of_the_member() -> None:
 @pytest.mark.process
 def test_orderly_stop_of_the_member_does_not_interrupt_a_job(tmp_path, monkeypatch) -> None:
     async def renew_late(claim, operation, *arguments, extend=locks.Claim._extend, **more):
-        while operation == "RENEW" and claim.lock._connection.is_usable:  # noqa: ASYNC110 - as during an election
+        while operation == "RENEW" and not has_stopped.is_set():  # noqa: ASYNC110 - as during an election
             await anyio.sleep(0.05)
         return await extend(claim, operation, *arguments, **more)
 
+    has_stopped = threading.Event()
     monkeypatch.setattr(locks.Claim, "_extend", renew_late)
     with ClusterProcess(tmp_path) as cluster, ThreadPoolExecutor(1) as threads:
         cluster.start()
@@ -131,7 +132,8 @@ def test_orderly_stop_of_the_member_does_not_interrupt_a_job(tmp_path, monkeypat
         ):
             first = lock._connection
             stopping = threads.submit(next(each for each in cluster.nodes if each.address in client.server).end)
-            while lock._connection is first or not stopping.done():
+            stopping.add_done_callback(lambda _: has_stopped.set())
+            while lock._connection is first:
                 assert lock.is_held
                 time.sleep(0.0005)
 
