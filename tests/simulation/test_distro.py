@@ -14,12 +14,13 @@ from support.paths import ROOT
 from support.slow import slow_after
 
 SEEDS = range(1, 251)
+CLOCK_STEP_AND_REPLACED_COPY = [pytest.param(seed, marks=pytest.mark.thorough) for seed in (1156, 1254)]
 CLEAN_SEEDS_COUNT = 5
 WORLDS = worlds_of(MUTANTS)
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("seed", slow_after(3, SEEDS))
+@pytest.mark.parametrize("seed", [*slow_after(3, SEEDS), *CLOCK_STEP_AND_REPLACED_COPY])
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
     replay = f"python -m simulation --level distro --seed {seed} --minutes 1"

@@ -189,9 +189,24 @@ class Invariants:
                 and version <= lost_version
                 and now - lost_at < RETURN_SECONDS
                 and key[1] == "connection"
+                and not self._is_replaced(process, key)
             ):
                 raise Violation("Removals Stay", f"{process.node_id} has {key} again after its owner removed it")
         lost.update((key, (now, version)) for key, version in known.items() if key not in found)
+
+    def _is_replaced(self, process: Process, key: VersionKey) -> bool:
+        """Return whether a record of an ended incarnation is wholly hidden.
+
+        Its owner has not removed it. Each node drops such a copy by itself, and may get it again from a node that
+        still lacks the newer registration. No list shows it.
+        """
+        service, _, node_id, incarnation, publisher = key
+        running = {(each.node_id, each.incarnation) for each in self._cluster.processes()}
+        return (node_id, incarnation) not in running and any(
+            (each.node_id, each.incarnation, each.publisher, each.hidden)
+            == (node_id, incarnation, publisher, each.instances)
+            for each in process.hub.distro.publishers(NAMESPACE, GROUP, service)
+        )
 
     def _found(self, process: Process) -> dict[VersionKey, Version]:
         found: dict[VersionKey, Version] = {}

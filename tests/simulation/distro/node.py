@@ -24,6 +24,7 @@ from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.messages import Changes, DistroMessage, Heartbeat, Load, Page, RecordsSent, Relayed
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.timing import Timing
+from nacos_core.system.clock import SteppingClock
 from simulation.distro.network import Network, NodeMessage, Request, Response
 from simulation.timeline import Timeline
 
@@ -162,9 +163,12 @@ class Process:
         """Connections of clients, each with the handler of a redirect."""
         self.hub = Hub(digest_key=DIGEST_KEY, abilities={}, require_tokens=False)
         grace_ms = round(host.profile.timing.connection_grace_seconds * 1000)
+        self._timeline = host.timeline
+        self.wall_clock = SteppingClock(
+            self._read_wall_clock, lambda: self._timeline.now, self.hub.naming.clock_stepped
+        )
         self.hub.distro.open(host.node_id, host.incarnation, move_grace_ms=grace_ms)
         self.hub.distro.set_members([], own_id=host.node_id)
-        self._timeline = host.timeline
         self._timer_at = float("inf")
         # Whole seconds, so that adding and subtracting the offset causes no rounding errors.
         self._clock_offset = host.timeline.rng(f"clock {host.node_id} {host.incarnation}").randrange(1_000_000)
@@ -198,8 +202,7 @@ class Process:
         """Return the monotonic clock in seconds. Each process has its own offset."""
         return self._timeline.now + self._clock_offset
 
-    def wall_clock(self) -> int:
-        """Return the wall clock of this machine in milliseconds."""
+    def _read_wall_clock(self) -> int:
         return EPOCH_MS + int(self._timeline.now * 1000) + self.host.wall_offset_ms
 
     # --- events ----------------------------------------------------------------------------------------------------
