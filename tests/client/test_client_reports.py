@@ -84,7 +84,7 @@ def test_failed_callback_is_a_rejection_until_it_succeeds(server, client) -> Non
             raise OverflowError(new)
 
     client.config.live(NAME, Pool, on_change=resize)
-    for content in ("pool: 99", "pool: 99  # the same value causes no call"):
+    for content in ("pool: 99", "pool: 99  # the same value is tried again"):
         server.config.publish(NAME, content)
         wait_for(server, "rejected", "on_change raised OverflowError")
     server.config.publish(NAME, "pool: 11")

@@ -256,7 +256,7 @@ def test_callback_may_use_the_client_and_may_fail(server, client, caplog) -> Non
         server.config.publish("a.yaml", content)
         assert events.next() == content
     assert closed.value.fee == 1
-    assert any(each.levelno == logging.ERROR and "callback" in each.message for each in caplog.records)
+    assert any(each.levelno == logging.ERROR and "on_change raised" in each.message for each in caplog.records)
 
 
 @pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
@@ -384,7 +384,7 @@ def test_refused_configuration_does_not_stop_the_others(server, client, caplog) 
 
 
 def test_callback_that_exits_does_not_end_the_client(server, client, caplog) -> None:
-    settings = client.config.live("a.yaml", dict, optional=True, on_change=lambda value: sys.exit(1))
+    settings = client.config.live("a.yaml", dict, optional=True, on_change=lambda new: new["fee"] == 1 and sys.exit(1))
     server.config.publish("a.yaml", "fee: 1")
     wait_until(lambda: "SystemExit" in caplog.text)
     client.config.publish("a.yaml", "fee: 2")

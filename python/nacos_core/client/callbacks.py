@@ -8,22 +8,33 @@ from inspect import isawaitable
 from nacos_core.client import threads
 
 
-async def call_back(callback: Callable[..., object], argument: object, *, in_thread: bool) -> None:
-    """Run a function or a coroutine function to its end. ``in_thread``: so that it can use the blocking client."""
+class CallbackExit(RuntimeError):
+    """A callback in a thread has tried to end the program."""
+
+    def __init__(self, exit: BaseException) -> None:
+        super().__init__(exit)
+        self.exit = exit
+
+    def __str__(self) -> str:
+        return "a callback cannot end the program: send it a signal"
+
+
+async def call_back(callback: Callable[..., object], argument: object, *, in_thread: bool) -> object:
+    """Return the result of a function or coroutine function. ``in_thread``: so that it can use the blocking client."""
     if in_thread:
-        await threads.run_callback(partial(_call_to_end, callback), argument)
-    elif isawaitable(result := callback(argument)):
-        await result
+        return await threads.run_callback(partial(_call_to_end, callback), argument)
+    result = callback(argument)
+    return await result if isawaitable(result) else result
 
 
-def _call_to_end(callback: Callable[..., object], argument: object) -> None:
+def _call_to_end(callback: Callable[..., object], argument: object) -> object:
     """Run a callback of a blocking client. Neither its coroutine nor its exit may reach the client's event loop."""
 
-    async def finish(work: Awaitable[object]) -> None:
-        await work
+    async def finish(work: Awaitable[object]) -> object:
+        return await work
 
     try:
-        if isawaitable(result := callback(argument)):
-            asyncio.run(finish(result))
+        result = callback(argument)
+        return asyncio.run(finish(result)) if isawaitable(result) else result
     except (SystemExit, KeyboardInterrupt, asyncio.CancelledError) as error:
-        raise RuntimeError("a callback cannot end the program: send it a signal") from error
+        raise CallbackExit(error) from error

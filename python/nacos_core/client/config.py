@@ -282,7 +282,9 @@ class ConfigClient:
         format: Format | None = None,
         spring: bool = False,
         profiles: str | Sequence[str] | None = None,
+        check: Callable[[Value], object] | None = None,
         on_change: Callable[[Value], object] | None = None,
+        initial: bool = False,
         on_error: Callable[[InvalidSettings], object] | None = None,
     ) -> LiveSettings[Value]:
         """Load typed settings, and reload them after each change. Invalid content keeps the last valid value.
@@ -300,10 +302,14 @@ class ConfigClient:
                 bare number for a duration as milliseconds. False: a warning names each such value.
             profiles: the active profiles, which choose among the documents of a content. None: those of
                 ``SPRING_PROFILES_ACTIVE``, or else of ``spring.profiles.active`` in the content.
-            on_change, on_error: called with each later value, and with the error of each invalid change.
+            check: tries each value, also the first, before anything can read it. To reject the value, it raises an
+                exception or returns False.
+            on_change: called with each later value, which is then in use. If it raises, the old value comes back.
+            initial: ``on_change`` also gets the first value, before this call returns.
+            on_error: called with the error of each rejected change.
 
         Raises:
-            InvalidSettings: the content is invalid, and the cache has no valid one.
+            InvalidSettings: the content is invalid or rejected, and the cache has no valid one.
             NotFound: a configuration that is not optional does not exist, and the cache does not have it.
             Unreachable, ServerRefused: as ``get``.
             SettingsError: an argument is invalid.
@@ -313,7 +319,12 @@ class ConfigClient:
         builder = Builder(
             data_ids, schema, optional=optional, section=section, format=format, spring=spring, profiles=profiles
         )
-        settings = LiveSettings(builder, group=group, on_change=on_change, on_error=on_error)
+        for name, callback in {"check": check, "on_change": on_change, "on_error": on_error}.items():
+            if callback is not None and not callable(callback):
+                raise SettingsError(f"{name} must be a function, got a {type(callback).__name__}")
+        settings = LiveSettings(
+            builder, group=group, check=check, on_change=on_change, initial=initial, on_error=on_error
+        )
         settings._calls_in_thread = self._calls_in_thread
         await settings._load(self, self._cache, self._namespace)
         self._reload(settings)

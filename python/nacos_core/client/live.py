@@ -2,16 +2,17 @@
 
 import logging
 import os
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final, Protocol
 
 import anyio
+import anyio.lowlevel
 from anyio.abc import TaskGroup
 
 from nacos_core.client import reasons
 from nacos_core.client.cache import Cache
-from nacos_core.client.callbacks import call_back
+from nacos_core.client.callbacks import CallbackExit, call_back
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.client.outages import Outages
@@ -27,6 +28,10 @@ CLIENT_CALLBACK_SECONDS: Final = 30.0
 """Time after which a callback that has not returned makes its settings stale, because later changes wait for it."""
 
 _CACHE: Final = "live"
+_REJECTED: Final = "rejected"
+"""In the cache: the versions that a callback has rejected last, with its name. A start must not take them untried."""
+_CLOSING_SECONDS: Final = 0.5
+"""Time that a reload gets to reach the cache, if its callback causes the end of the client."""
 
 _logger = logging.getLogger(__name__)
 
@@ -60,19 +65,21 @@ class LiveSettings[Value]:
         builder: Builder[Value],
         *,
         group: str,
+        check: Callable[[Value], object] | None,
         on_change: Callable[[Value], object] | None,
+        initial: bool,
         on_error: Callable[[InvalidSettings], object] | None,
     ) -> None:
         self._builder, self._names = builder, builder.names
         # No data id contains a slash.
         self._keys = [(each.rpartition("/")[0] or group, each.rpartition("/")[2]) for each in self._names]
-        self._on_change, self._on_error = on_change, on_error
+        self._check, self._on_change, self._on_error = check, on_change, on_error
+        self._announces_first = initial
         self.error = None
         self._seen: Layers = ()
         """The versions that were tried last."""
         self._good: Layers = ()
-        self._callback_failure: str | None = None
-        """The reason if ``on_change`` has failed with the present value."""
+        """The versions of ``value``."""
         self._verdicts: dict[tuple[str, str], Verdict] = {}
         self._is_closed = False
         self._outages = Outages()
@@ -108,22 +115,33 @@ class LiveSettings[Value]:
             for name, config in zip(self._names, self._seen, strict=True):
                 if config is None and name not in self._builder.optional and not await self._recall(cache, namespace):
                     raise NotFound(f"there is no configuration {name} in the namespace {namespace}", 404)
+            rejected = await cache.load(_REJECTED, self._cache_key(namespace), dict[str, str]) or {}
+            rejecters = {rejected[each] for each in self._name_versions(self._seen) & rejected.keys()}
+            if rejecters and any(each is not None and each.is_stale for each in self._seen):
+                raise Unreachable("no server responds")  # so the last valid versions apply
+            announces = self._announces_first or "on_change" in rejecters
         except Unreachable as error:
             failure = error
         else:
-            refusal = await self._accept(self._seen, cache, namespace)
+            refusal = await self._accept(self._seen, cache, namespace, announces=announces)
             if refusal is None:
                 self._judge(source, range(len(self._keys)), None)
                 self._note_cache(source)
                 return
             failure = refusal.error
         good = await self._recall(cache, namespace)
-        if good is not None and not isinstance(value := await self._create(good), Refusal):  # the class may be new
-            self.value, self._good = value, good
+        if good is not None and (refusal is None or _find_changed(good, self._seen)):
+            second = await self._try(good, announces=self._announces_first)  # the program may be a new one
+            if second is not None and refusal is None:
+                failure = InvalidSettings(f"{failure}, and the cache has {second.error}")
+                failure.__cause__ = second.error.__cause__
         if refusal is not None:
+            await self._remember(refusal, self._seen, cache, self._cache_key(namespace))
             await self._reject(source, refusal)
         if not self._good:
             self._forget(source)
+            if isinstance(failure, InvalidSettings) and failure.__cause__:  # the blocking client raises without causes
+                _logger.error("%s", failure, exc_info=failure.__cause__)
             raise failure
         if refusal is not None:
             await self._announce(refusal.error)
@@ -162,28 +180,66 @@ class LiveSettings[Value]:
             self._forget(source)
 
     async def _reload(self, source: Source, layers: Layers, cache: Cache, namespace: str) -> None:
-        before, earlier = self.value, self._good
-        if refusal := await self._accept(layers, cache, namespace):
-            self._seen = layers
-            await self._reject(source, refusal)
-            await self._announce(refusal.error)
-            return
-        if _differ(self.value, before):
-            _logger.info("reloaded the settings %s", ", ".join(self._names))
-            error = await self._call(self._on_change, self.value)
-            self._callback_failure = None if error is None else reasons.explain_failure("on_change", error)
-        if self._callback_failure is None:
+        accepting = self._accept(layers, cache, namespace, announces=True)
+        refusal = await (_finish_at_close(accepting) if cache.is_on else accepting)
+        self._seen = layers
+        if refusal is None:
             self._judge(source, range(len(layers)), None)
         else:
-            self._judge(source, _find_changed(earlier, layers), self._callback_failure)
+            await self._reject(source, refusal)
+            await self._announce(refusal.error)
 
-    async def _accept(self, layers: Layers, cache: Cache, namespace: str) -> Refusal | None:
+    async def _accept(self, layers: Layers, cache: Cache, namespace: str, *, announces: bool) -> Refusal | None:
+        """Try versions, and keep the result for the next start."""
+        refusal, key = await self._try(layers, announces=announces), self._cache_key(namespace)
+        if refusal is None:
+            await cache.save(_CACHE, key, layers)
+            if self._check is not None or (announces and self._on_change is not None):
+                await cache.forget(_REJECTED, key)
+        else:
+            await self._remember(refusal, layers, cache, key)
+        return refusal
+
+    async def _remember(self, refusal: Refusal, layers: Layers, cache: Cache, key: Key) -> None:
+        if refusal.callback and self._good:
+            versions = self._name_versions(layers) - self._name_versions(self._good)
+            await cache.save(_REJECTED, key, dict.fromkeys(versions, refusal.callback))
+            await cache.save(_CACHE, key, self._good)  # a worker that has just started may have saved the new ones
+
+    async def _try(self, layers: Layers, *, announces: bool) -> Refusal | None:
+        """Make versions the value, unless the class, ``check`` or, with ``announces``, ``on_change`` rejects them."""
         value = await self._create(layers)
         if isinstance(value, Refusal):
             return value
-        await cache.save(_CACHE, self._cache_key(namespace), layers)
-        self.value, self.error, self._good, self._seen = value, None, layers, layers
+        before = (self.value, self.error) if self._good else None
+        is_new = before is None or _differ(value, self.value)
+        if is_new and (refusal := await self._consult("check", self._check, value)):
+            return refusal
+        self.value, self.error = value, None  # ``on_change`` may read them
+        if is_new and announces and (refusal := await self._consult("on_change", self._on_change, value)):
+            if before is not None:
+                self.value, self.error = before
+            return refusal
+        if is_new and before is not None:
+            _logger.info("reloaded the settings %s", ", ".join(self._names))
+        self._good = layers
         return None
+
+    async def _consult(self, name: str, callback: Callable[[Value], object] | None, value: Value) -> Refusal | None:
+        """Give a value to a callback, and return its refusal."""
+        result, cause = await self._call(callback, value)
+        if cause is not None:
+            reason = reasons.explain_failure(name, cause.exit if isinstance(cause, CallbackExit) else cause)
+        elif name == "check" and result is False:
+            reason = "check returned False"
+        else:
+            return None
+        error = InvalidSettings(f"invalid settings in {', '.join(self._names)}: {reason}")
+        error.__cause__ = cause
+        return Refusal(error, reason, callback=name)
+
+    def _name_versions(self, layers: Layers) -> set[str]:
+        return {f"{name} {each and each.md5}" for name, each in zip(self._names, layers, strict=True)}
 
     async def _reject(self, source: Source, refusal: Refusal) -> None:
         """Report the versions that cause a refusal. A valid change beside an invalid one gets no report."""
@@ -198,7 +254,7 @@ class LiveSettings[Value]:
         present = [index for index in changed if good or seen[index] is not None]
         for index, reason in (causes or dict.fromkeys(present, refusal.reason)).items():
             self._judge(source, [index], reason)
-        if good and self._callback_failure is None:
+        if good:
             self._judge(source, [index for index in range(len(seen)) if index not in changed], None)
         await source._reporter.flush()  # the program may end now
 
@@ -227,27 +283,47 @@ class LiveSettings[Value]:
     async def _announce(self, error: InvalidSettings) -> None:
         self.error = error
         _logger.error("%s; keeping the last valid settings", error, exc_info=error.__cause__)
-        await self._call(self._on_error, error)
+        _, failure = await self._call(self._on_error, error)
+        if failure is not None:
+            _logger.error("on_error of the settings %s has failed", ", ".join(self._names), exc_info=failure)
 
-    async def _call(self, callback: Callable[..., object] | None, argument: object) -> Exception | None:
-        """Run a callback, and return its exception."""
+    async def _call(self, callback: Callable[..., object] | None, argument: object) -> tuple[object, Exception | None]:
+        """Run a callback, and return its result and its exception."""
         if callback is None:
-            return None
-        failure = None
+            return None, None
+        result, failure = None, None
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(self._notice_slow_callback)
             try:
-                await call_back(callback, argument, in_thread=self._calls_in_thread)
+                result = await call_back(callback, argument, in_thread=self._calls_in_thread)
             except Exception as error:
-                _logger.exception("a callback of the settings %s has failed", ", ".join(self._names))
                 failure = error
             tasks.cancel_scope.cancel()
-        return failure
+        return result, failure
 
     async def _notice_slow_callback(self) -> None:
         await anyio.sleep(CLIENT_CALLBACK_SECONDS)
         error = TimeoutError(f"a callback has not returned within {CLIENT_CALLBACK_SECONDS:g} s")
         self._outages.lose([self], error, f"the settings {', '.join(self._names)}")
+
+
+async def _finish_at_close[Result](work: Awaitable[Result]) -> Result:
+    """Await work that a cancellation reaches only after ``_CLOSING_SECONDS``."""
+    scope, results = anyio.CancelScope(shield=True), list[Result]()
+
+    async def await_cancellation() -> None:
+        try:
+            await anyio.sleep_forever()
+        finally:
+            scope.deadline = anyio.current_time() + _CLOSING_SECONDS
+
+    async with anyio.create_task_group() as tasks:
+        tasks.start_soon(await_cancellation)
+        with scope:
+            results.append(await work)
+        tasks.cancel_scope.cancel()
+    await anyio.lowlevel.checkpoint()
+    return results[0]
 
 
 def _differ(new: object, old: object) -> bool:

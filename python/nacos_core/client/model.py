@@ -49,6 +49,8 @@ class Refusal(NamedTuple):
     """For the server."""
     layer: int | None = None
     """The configuration that is invalid by itself."""
+    callback: str = ""
+    """The name of the callback that refuses them."""
 
 
 Format: TypeAlias = Literal["yaml", "json", "toml", "properties", "env"]

@@ -58,7 +58,9 @@ class ConfigSource(PydanticBaseSettingsSource):
         format: Format | None = None,
         spring: bool = False,
         profiles: str | Sequence[str] | None = None,
+        check: Callable[[Any], object] | None = None,
         on_change: Callable[[Any], object] | None = None,
+        initial: bool = False,
         on_error: Callable[[InvalidSettings], object] | None = None,
     ) -> None:
         super().__init__(settings_cls)
@@ -74,7 +76,9 @@ class ConfigSource(PydanticBaseSettingsSource):
             format=format,
             spring=spring,
             profiles=profiles,
+            check=None if check is None else lambda checked: check(checked.settings),
             on_change=None if on_change is None else lambda checked: on_change(checked.settings),
+            initial=initial,
             on_error=on_error,
         )
 
