@@ -93,7 +93,7 @@ def test_start_fails_if_no_value_passes_the_check(server, tmp_path, caplog) -> N
             client.config.live(NAME, Database, check=True)
     with (
         nacos_core.connect(closed_address(), cache=tmp_path, **OFFLINE) as client,
-        pytest.raises(InvalidSettings, match=r"the cache has invalid settings in db\.yaml: check raised"),
+        pytest.raises(InvalidSettings, match="check raised ConnectionError"),
     ):
         client.config.live(NAME, Database, check=log_in)
 
