@@ -28,7 +28,7 @@ from nacos_core.common.own_servers import ClientOptions
 from nacos_core.domain.backups import Description
 from nacos_core.domain.naming.model import ServicePage
 from nacos_core.features.locks.state import Lock
-from nacos_core.integrations import asgi, gunicorn, httpx, requests
+from nacos_core.integrations import asgi, django, gunicorn, httpx, requests, sqlalchemy
 from nacos_core.node import embedded
 from nacos_core.results import conversions
 
@@ -102,6 +102,16 @@ def list_results() -> Iterator[Entry]:
                 texts.extend(str(inspect.get_annotations(base, format=Format.STRING)) for base in found.__mro__)
 
 
+def list_own(part: type) -> tuple[str, ...]:
+    """Return the methods that a part for operators adds to that for applications."""
+    return tuple(name for name in vars(part) if not hasattr(part.__base__, name))
+
+
+def list_inherited(part: type) -> tuple[str, ...]:
+    """Return its other names."""
+    return tuple(name for name in dir(part) if name not in list_own(part))
+
+
 CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
     "Clients": (
         "`connect` is for all programs. `open_client` does the same under trio and asyncio: its client has the same "
@@ -110,8 +120,8 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         (
             Entry("connect", nacos_core.connect),
             Entry("BlockingClient", nacos_core.BlockingClient, "client"),
-            Entry("client.config", blocking.BlockingConfigClient, "client.config"),
-            Entry("client.naming", blocking.BlockingNamingClient, "client.naming"),
+            Entry("client.config", blocking.BlockingConfigClient, "client.config", hidden=list_own(Configurations)),
+            Entry("client.naming", blocking.BlockingNamingClient, "client.naming", hidden=list_own(Services)),
             Entry("client.locks", blocking.BlockingLockClient, "client.locks"),
             Entry("LiveSettings", nacos_core.LiveSettings, "settings"),
             Entry("HeldLock", nacos_core.HeldLock, "lock"),
@@ -121,22 +131,6 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("Client", nacos_core.Client, "client"),
         ),
     ),
-    "Administration": (
-        "[administration.md](administration.md) has the rules and the errors that these methods share. Those for "
-        "configurations and services are [above](#clientconfig). `Items` is an iterator.",
-        (
-            *list_parts(),
-            *(
-                Entry(each.__name__, each)
-                for each in (terms.Change, terms.OfChange, terms.Terms, terms.Steps, terms.Scope)
-            ),
-            Entry("WebhookSettings", WebhookSettings),
-        ),
-    ),
-    "Results of administration": (
-        "Most of these types are in the modules of `nacos_core.results`. Times are in UTC.",
-        tuple(list_results()),
-    ),
     "Integrations": (
         "These names are in the modules of `nacos_core.integrations`. [python.md](python.md) has examples.",
         (
@@ -144,6 +138,8 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("requests.ServiceAdapter", requests.ServiceAdapter, "adapter", is_created=True, hidden=HTTP_METHODS),
             Entry("asgi.Registration", asgi.Registration, is_created=True),
             Entry("gunicorn.register", gunicorn.register),
+            Entry("django.follow", django.follow),
+            Entry("sqlalchemy.follow", sqlalchemy.follow),
         ),
     ),
     "Data": (
@@ -185,6 +181,34 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("testing.Fault", testing.Fault, "fault"),
             Entry("testing.Request", testing.Request, "request"),
         ),
+    ),
+    "Administration": (
+        "[administration.md](administration.md) has the rules and the errors that these methods share. "
+        "`Items` is an iterator.",
+        (
+            Entry(
+                "client.config for operators",
+                blocking.BlockingConfigClient,
+                "client.config",
+                hidden=list_inherited(Configurations),
+            ),
+            Entry(
+                "client.naming for operators",
+                blocking.BlockingNamingClient,
+                "client.naming",
+                hidden=list_inherited(Services),
+            ),
+            *list_parts(),
+            *(
+                Entry(each.__name__, each)
+                for each in (terms.Change, terms.OfChange, terms.Terms, terms.Steps, terms.Scope)
+            ),
+            Entry("WebhookSettings", WebhookSettings),
+        ),
+    ),
+    "Results of administration": (
+        "Most of these types are in the modules of `nacos_core.results`. Times are in UTC.",
+        tuple(list_results()),
     ),
 }
 

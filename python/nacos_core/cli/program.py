@@ -7,7 +7,7 @@ from typing import Any, Final
 import click
 from click.shell_completion import CompletionItem, shell_complete
 
-from nacos_core.cli.catalog import COMPLETION_VARIABLE, SUMMARIES, TOOLS
+from nacos_core.cli.catalog import COMPLETION_VARIABLE, SECTIONS, SUMMARIES, TOOLS
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Argument, Command, Group, Option, combine, flag, option
 from nacos_core.cli.shared.guesses import hint_at_command
@@ -63,9 +63,12 @@ def build_serve(start: Callable[[dict[str, object]], int] | None = None, *, show
             )
             is_hidden = not (shows_all or each.is_common)
             parameters.append(Option([each.flag], section=each.group.title, help=each.help, hidden=is_hidden, **form))
-    summaries = "\n".join(f"  {name:<12}{summary}" for name, summary in SUMMARIES.items())
-    title = "Service discovery and configuration server for Nacos clients."
-    description = f"{title}\n\n\b\ncommands (each has its own --help):\n{summaries}"  # \b keeps the lines
+    sections = (
+        f"\b\n{title}:\n" + "\n".join(f"  {name:<12}{summary}" for name, summary in section.items())  # \b keeps lines
+        for title, section in SECTIONS.items()
+    )
+    title = "Service discovery and configuration server for Nacos clients. Each command has its own --help."
+    description = "\n\n".join((title, *sections))
     epilog = _EPILOG if HAS_CORE else _EPILOG_WITHOUT_CORE
     return combine(
         flag("--version", help="print the version and exit"),

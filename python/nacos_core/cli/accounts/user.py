@@ -23,7 +23,7 @@ USERS: Final = live_names(lambda client, _: (each.name for each in client.users.
 _OVERLAP: Final = kinds.seconds(1, OVERLAP_SECONDS_MAX)
 _NEXT: Final = (
     "Next, `nacos-core role add ROLE {user}` gives the user a role, and `nacos-core permission add ROLE 'shop:*:*' r` "
-    "lets that role read the namespace shop. An application that registers instances needs rw."
+    "lets that role read the namespace shop. For an application, --application-in does all that."
 )
 
 main: Final = Group("user", "Show and change the users of a running server (nacos-core, or Nacos 3 or newer).")
@@ -54,10 +54,21 @@ def list_users(out: Printer, client: BlockingClient, details: bool) -> None:
 
 @main.command("add", epilog=f"{SOURCES} {_NEXT.format(user='USER')}")
 @argument("user")
+@option(
+    "--application-in",
+    metavar="NAMESPACE",
+    type=kinds.filled,
+    multiple=True,
+    help="let it read configurations, register and find services, and take locks there; may be repeated",
+)
 @connected(HASHING_SECONDS)
-def add(out: Printer, client: BlockingClient, user: str) -> None:
-    """Create a user, without permissions until it has a role."""
-    client.users.create(user, read_new_password(out, user))
+def add(out: Printer, client: BlockingClient, user: str, application_in: tuple[str, ...]) -> None:
+    """Create a user: for an application with its rights, or else without any until it has a role."""
+    client.users.create(user, read_new_password(out, user), application_in=application_in)
+    if application_in:
+        rights = f"it reads configurations, and registers and finds services in {', '.join(application_in)}"
+        out.result({"added": user, "role": user}, f"added {user} with the role {user}: {rights}")
+        return
     out.result({"added": user}, f"added {user}")
     out.hint(_NEXT.format(user=quote(user)))
 

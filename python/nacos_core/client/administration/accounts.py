@@ -1,7 +1,7 @@
 """``client.users``, ``client.roles``, ``client.permissions`` and ``client.tokens``."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
 from math import ceil
 from typing import Final, Literal
@@ -11,6 +11,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.administration import duplicates
 from nacos_core.client.administration.access import NO_OVERLAPS, send_revocation
+from nacos_core.client.administration.namespaces import Namespaces
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
@@ -18,7 +19,9 @@ from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.client.paging import ACCOUNTS
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, one_page
+from nacos_core.common.suggestions import guess_of
 from nacos_core.domain.accounts import OVERLAP_SECONDS
+from nacos_core.errors import AlreadyExists
 from nacos_core.results.access import Overlap
 from nacos_core.results.accounts import CreatedToken, ListedToken, Permission, Right, Role, User
 from nacos_core.system.clock import system_wall_clock
@@ -26,6 +29,7 @@ from nacos_core.system.clock import system_wall_clock
 type Action = Literal["r", "w", "rw", "v", "u", "o"]
 
 _PATH: Final = "/nacos/v3/auth"
+_RIGHTS_OF_APPLICATIONS: Final[tuple[tuple[str, Action], ...]] = (("config", "r"), ("naming", "rw"))
 _NO_RESTRICTIONS: Final = "this server can neither disable users nor limit roles: it is Nacos"
 _DAY_MS: Final = 86_400_000
 
@@ -63,10 +67,31 @@ class Users:
             roles[each.username].append(each.role)
         return [User(each.username, roles[each.username]) for each in await _load(self._remote, "user", _Named)]
 
-    async def create(self, name: str, password: str) -> None:
-        """Create a user. It has no permissions until it has a role."""
+    async def create(self, name: str, password: str, *, application_in: Sequence[str] = ()) -> None:
+        """Create a user. It has no permissions until it has a role.
+
+        Args:
+            application_in: namespaces in which it may read configurations, register and find services, and take locks.
+                It gets a new role with its own name for that.
+        """
+        namespaces = dict.fromkeys([application_in] if isinstance(application_in, str) else application_in)
+        if namespaces:
+            await self._check_application(name, namespaces)
         with duplicates.by_nacos_text(f"user '{name}' already exist"):
             await self._remote.send("POST", f"{_PATH}/user", username=name, password=password)
+        if namespaces:
+            await Roles(self._remote).grant(name, name)
+        for namespace in namespaces:
+            for kind, action in _RIGHTS_OF_APPLICATIONS:
+                await Permissions(self._remote).grant(name, f"{namespace}:*:{kind}/*", action)
+
+    async def _check_application(self, name: str, namespaces: Iterable[str]) -> None:
+        known = [each.id async for each in Namespaces(self._remote).list()]
+        for each in namespaces:
+            if each not in known:
+                raise NotFound(f"there is no namespace {each!r}{guess_of(each, known)}")
+        if name in [each.name async for each in Roles(self._remote).list()]:
+            raise AlreadyExists(f"the user would get the rights of the existing role {name}: choose another name")
 
     async def remove(self, name: str) -> None:
         """Remove a user, and close its connections."""

@@ -14,6 +14,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
+import nacos_core
 from cli.process.test_client_commands import COMMAND, Tool
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_thread import NodeThread
@@ -68,6 +69,27 @@ def test_user_gets_access_by_role_and_permission(tool: Tool) -> None:
     tool.run_ok("role", "remove", "reads-dev", "ann", *PATIENT)
     tool.run_ok("user", "remove", "ann", *PATIENT)
     assert [each["username"] for each in tool.json("user", "list", *PATIENT)] == ["nacos"]
+
+
+def test_one_command_gives_an_application_its_account(tool: Tool) -> None:
+    def add(*namespaces: str):
+        options = [word for each in namespaces for word in ("--application-in", each)]
+        return tool.run("user", "add", "orders", *options, *PATIENT, stdin="orders-own")
+
+    tool.run_ok("namespace", "add", "shop", *PATIENT)
+    assert "did you mean shop?" in add("shpo").stderr
+    for _ in range(2):  # its role goes with it
+        assert add("shop", "public").returncode == 0
+        for namespace in ("shop", "public"):
+            login = {"username": "orders", "password": "orders-own", "request_timeout_seconds": PATIENCE_S}
+            with nacos_core.connect(tool.environment["NACOS_CORE_SERVER"], namespace=namespace, **login) as client:
+                client.naming.register("orders", "127.0.0.1", 80)
+                with client.locks.hold("job"):
+                    assert (client.config.get("a"), len(client.naming.list("orders").hosts)) == (None, 1)
+                with pytest.raises(nacos_core.AccessDenied):
+                    client.config.publish("a", "1")
+        assert "existing role orders" in add("shop").stderr
+        tool.run_ok("user", "remove", "orders", *PATIENT)
 
 
 @pytest.mark.thorough
