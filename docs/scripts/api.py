@@ -28,7 +28,7 @@ from nacos_core.common.own_servers import ClientOptions
 from nacos_core.domain.backups import Description
 from nacos_core.domain.naming.model import ServicePage
 from nacos_core.features.locks.state import Lock
-from nacos_core.integrations import asgi, django, gunicorn, httpx, requests, sqlalchemy
+from nacos_core.integrations import asgi, balancing, django, gunicorn, httpx, requests, sqlalchemy
 from nacos_core.node import embedded
 from nacos_core.results import conversions
 
@@ -132,10 +132,13 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         ),
     ),
     "Integrations": (
-        "These names are in the modules of `nacos_core.integrations`. [python.md](python.md) has examples.",
+        "These names are in `nacos_core.integrations`. See [python.md](python.md) and [calls.md](calls.md).",
         (
             Entry("httpx.ServiceTransport", httpx.ServiceTransport, is_created=True, hidden=HTTP_METHODS),
             Entry("requests.ServiceAdapter", requests.ServiceAdapter, "adapter", is_created=True, hidden=HTTP_METHODS),
+            Entry("balancing.selecting", balancing.selecting),
+            Entry("balancing.Balancer", balancing.Balancer, "balancer", is_created=True),
+            Entry("balancing.Call", balancing.Call, "call", hidden=("find", "find_async")),
             Entry("asgi.Registration", asgi.Registration, is_created=True),
             Entry("gunicorn.register", gunicorn.register),
             Entry("django.follow", django.follow),

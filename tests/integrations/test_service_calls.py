@@ -25,7 +25,7 @@ from requests.adapters import HTTPAdapter
 import nacos_core
 from nacos_core import SettingsError
 from nacos_core.client import naming
-from nacos_core.integrations import balancing
+from nacos_core.integrations import balancing, bans
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support import web_applications
@@ -159,14 +159,14 @@ def test_instances_are_chosen_by_weight(nacos_client: nacos_core.BlockingClient)
 
 def test_failed_instance_is_avoided_then_tried_again(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     near, far = shop.add(**FIRST), shop.add()
-    near.statuses = [503]
+    near.statuses = [503] * 5
     shop.configure(prefer_cluster="near")
+    assert [shop.call().status_code for _ in range(7)] == [200] * 7
+    assert (len(near.seen), len(far.seen)) == (5, 7)
+    later = bans.monotonic_seconds() + 11
+    monkeypatch.setattr(bans, "monotonic_seconds", lambda: later)
     assert [shop.call().status_code for _ in range(4)] == [200] * 4
-    assert (len(near.seen), len(far.seen)) == (1, 4)
-    later = balancing.monotonic_seconds() + 11
-    monkeypatch.setattr(balancing, "monotonic_seconds", lambda: later)
-    assert [shop.call().status_code for _ in range(4)] == [200] * 4
-    assert (len(near.seen), len(far.seen)) == (5, 4)
+    assert (len(near.seen), len(far.seen)) == (9, 7)
 
 
 def test_failed_connect_is_retried_for_any_request(shop: Shop) -> None:

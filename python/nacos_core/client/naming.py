@@ -12,6 +12,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.cache import Cache
+from nacos_core.client.choice import EMPTY, Pool, check_metadata
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
@@ -70,6 +71,14 @@ class _Subscribed:
         """Responses for some clusters since the last change. The server applies the protection threshold to each."""
         self.awaited: tuple[Service, float] | None = None
         """The state before a new connection that has listed no instances yet, and the time until which it counts."""
+        self.pools: dict[str, tuple[Service, Pool]] = {}
+
+    def pool_of(self, service: Service, clusters: str = "") -> Pool:
+        """Return the usable instances of a state. They are scanned once for each state."""
+        known = self.pools.get(clusters)
+        if known is None or known[0] is not service:
+            known = self.pools[clusters] = service, Pool(service.hosts)
+        return known[1]
 
 
 class NamingClient:
@@ -264,45 +273,50 @@ class NamingClient:
         listed = await self._requests.request("ServiceListRequest", fields, _ServiceListResponse)
         return ServicePage(listed.count, list(listed.service_names))
 
-    async def select_one(self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "") -> Instance | None:
+    async def select_one(
+        self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "", metadata: Mapping[str, str] | None = None
+    ) -> Instance | None:
         """Return a random healthy and enabled instance, weighted by ``weight``; None if there is none.
 
         The first call subscribes to the service. Later calls choose from the pushed instances, so they need no request
         and go on working while no server responds. They see a change by this client at once, and a change by another
         one after its push.
 
+        Args:
+            metadata: choose only among instances with all these pairs.
+
         Raises:
             Unreachable, ServerRefused: as ``list``, if the instances are not known yet.
         """
-        usable = await self._find_usable(service, group, clusters)
-        return self._rng.choices(usable, [each.weight for each in usable])[0] if usable else None
+        wanted = check_metadata(metadata)
+        return (await self._find_usable(service, group, clusters)).having(wanted).choose(self._rng)
 
-    def _peek_usable(self, service: str, group: str) -> Sequence[Instance]:
+    def _peek_usable(self, service: str, group: str) -> Pool:
         """Return the instances for calls by service name, if pushes tell. Any thread may call this."""
         key = (self._namespace, group, service)
         if key not in self._selected or (subscribed := self._subscribed.get(key)) is None:
-            return ()
+            return EMPTY
         known, awaited = subscribed.service, subscribed.awaited
         if awaited is not None and monotonic_seconds() < awaited[1]:
             known = awaited[0]
         elif subscribed.seen_writes_count < subscribed.writes_count:
-            return ()
-        return () if known is None else _usable(known)
+            return EMPTY
+        return EMPTY if known is None else subscribed.pool_of(known)
 
-    async def _find_usable(self, service: str, group: str, clusters: str = "") -> Sequence[Instance]:
+    async def _find_usable(self, service: str, group: str, clusters: str = "") -> Pool:
         key = (self._namespace, group, service)
         subscribed = self._subscribed.setdefault(key, _Subscribed())
         self._selected.pop(key, None)
         self._selected[key] = None
         try:
-            return _usable(await self._find_candidates(key, subscribed, clusters))
+            return await self._find_candidates(key, subscribed, clusters)
         finally:
             if subscribed.service is None and self._subscribed.get(key) is subscribed:
                 self._selected.pop(key, None)
                 if not subscribed.values:
                     del self._subscribed[key]
 
-    async def _find_candidates(self, key: Key, subscribed: _Subscribed, clusters: str) -> Service:
+    async def _find_candidates(self, key: Key, subscribed: _Subscribed, clusters: str) -> Pool:
         """Return the instances from which ``select_one`` chooses. Ask the server only if pushes do not tell.
 
         Queries include unhealthy instances, because servers apply the protection threshold only to such lists.
@@ -316,7 +330,7 @@ class NamingClient:
             except AccessDenied:
                 raise
             except ServerRefused:  # a server that limits subscriptions may still answer queries
-                return await self.list(key[2], group=key[1], clusters=clusters)
+                return Pool((await self.list(key[2], group=key[1], clusters=clusters)).hosts)
             await self._keep_selected(key, subscribed)
         try:
             if self._session.server is not None:
@@ -324,14 +338,17 @@ class NamingClient:
                     await self._catch_up(key, subscribed)
                 responses = subscribed.by_clusters  # a change during the request replaces this dict
                 known = responses.get(clusters) if clusters else subscribed.service
-                if known is None or not (is_new or _usable(known)):  # an instance may have come before its push
+                # An instance may have come before its push.
+                if known is None or not (is_new or subscribed.pool_of(known, clusters)):
                     known = responses[clusters] = await self._query(key, clusters, False)
-                return known
+                return subscribed.pool_of(known, clusters)
         except AccessDenied:
             raise
         except (Unreachable, ServerRefused) as error:
             _logger.info("choosing from the last known instances of service %s: %s", key[2], error)
-        return subscribed.by_clusters.get(clusters) or _filter_instances(_current_service(subscribed), clusters, True)
+        if known := subscribed.by_clusters.get(clusters):
+            return subscribed.pool_of(known, clusters)
+        return subscribed.pool_of(_current_service(subscribed)).in_clusters(_split_clusters(clusters))
 
     async def _keep_selected(self, key: Key, subscribed: _Subscribed) -> None:
         """Keep a new subscription of ``select_one``, and end the oldest ones above the limit."""
@@ -592,6 +609,7 @@ class NamingClient:
         elif known is not None and known.hosts and not is_comparable:
             subscribed.awaited = (known, monotonic_seconds() + _RETURN_SECONDS)
         subscribed.service, subscribed.connection_number, subscribed.by_clusters = found, number, {}
+        subscribed.pools = {}
         if known is None:
             return True
         is_changed = (found.hosts, found.is_stale) != (known.hosts, known.is_stale)
@@ -630,8 +648,8 @@ def _has(instance: Instance, service: Service) -> bool:
     )
 
 
-def _usable(service: Service) -> list[Instance]:
-    return [each for each in service.hosts if each.healthy and each.enabled and each.weight > 0]
+def _split_clusters(clusters: str) -> frozenset[str]:
+    return frozenset(name for part in clusters.split(",") if (name := part.strip()))
 
 
 def _current_service(subscribed: _Subscribed) -> Service:
@@ -641,7 +659,7 @@ def _current_service(subscribed: _Subscribed) -> Service:
 
 def _filter_instances(service: Service, clusters: str, healthy_only: bool) -> Service:
     """Filter a cached service like a server would."""
-    wanted = {name for part in clusters.split(",") if (name := part.strip())}
+    wanted = _split_clusters(clusters)
     hosts = tuple(
         each for each in service.hosts if (not wanted or each.cluster in wanted) and (each.healthy or not healthy_only)
     )

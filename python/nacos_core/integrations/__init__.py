@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
     from nacos_core.integrations import asgi as asgi
+    from nacos_core.integrations import balancing as balancing
     from nacos_core.integrations import django as django
     from nacos_core.integrations import gunicorn as gunicorn
     from nacos_core.integrations import httpx as httpx
@@ -15,6 +16,6 @@ else:
 
     def __getattr__(name: str) -> object:
         """Import a module on first use, so that ``import nacos_core`` is enough."""
-        if name in ("asgi", "django", "gunicorn", "httpx", "pydantic", "requests", "sqlalchemy"):
+        if name in ("asgi", "balancing", "django", "gunicorn", "httpx", "pydantic", "requests", "sqlalchemy"):
             return import_module(f"{__name__}.{name}")
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

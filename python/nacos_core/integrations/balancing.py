@@ -1,26 +1,24 @@
-"""Calls by service name, for any HTTP library: which hosts are services, which instance is next, when to retry."""
+"""Calls by service name, for any library: which instance is next, and when to retry (docs/reference/calls.md)."""
 
 import os
 import random
-import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
 from enum import Enum, auto
+from types import MappingProxyType
 from typing import Final
 
 import anyio.to_thread
 
 from nacos_core.client import Client, ClientError, Instance, ServiceName, threads
 from nacos_core.client.blocking import BlockingClient
+from nacos_core.client.choice import EMPTY, Address, Pool, address_of, check_metadata
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
-from nacos_core.integrations.targets import Address, Target, address_of, is_ip, list_targets
-from nacos_core.system.clock import monotonic_seconds
+from nacos_core.integrations.bans import Bans, remember
 
-_AVOID_SECONDS: Final = 10.0
-"""Time for which an instance that has failed gets calls only if there is no other."""
-_REMEMBERED_COUNT_MAX: Final = 1000
-_IDEMPOTENT: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"})
-_UNAVAILABLE: Final = frozenset({502, 503, 504})
+_selections: Final[ContextVar[Mapping[str, Mapping[str, str]]]] = ContextVar("selections", default=MappingProxyType({}))
 
 
 class NoInstance(ClientError):
@@ -31,25 +29,49 @@ class Failure(Enum):
     """The ways in which an attempt fails."""
 
     NOT_SENT = auto()
-    CERTIFICATE = auto()
-    """The certificate of the instance was refused, so nothing was sent."""
+    """No connection was made."""
     BROKEN = auto()
     """The connection ended without a response."""
     UNAVAILABLE = auto()
+    """The instance has answered that it cannot serve now."""
     SLOW = auto()
+    """The response did not arrive in time."""
+
+
+@contextmanager
+def selecting(service: str, metadata: Mapping[str, str] | None) -> Iterator[None]:
+    """Send the calls of a service inside this block only to instances with this metadata, with any library.
+
+    The block concerns the current thread or task. Without a matching instance, a call raises ``NoInstance``.
+    """
+    token = _selections.set({**_selections.get(), service: check_metadata(metadata)})
+    try:
+        yield
+    finally:
+        _selections.reset(token)
 
 
 class Balancer:
-    """The state that the calls of one transport share. Any thread may use it."""
+    """Chooses instances from a local list, and bans those that fail. Any thread may use it.
+
+    Args:
+        client: a blocking client. For ``start_async``, it may also be an asynchronous one.
+        group: the group of the services. A name may have its own, as in ``GROUP@@NAME``.
+        prefer_cluster: use other clusters only if this one has no working instance.
+        metadata: use only instances with all these pairs. The pairs of ``selecting`` override them.
+        attempts: maximum number of attempts for a call.
+    """
+
+    _error_type = NoInstance
 
     def __init__(
         self,
         client: BlockingClient | Client,
-        group: str,
-        services: Iterable[str] | Mapping[str, str],
-        prefer_cluster: str | None,
-        attempts: int,
-        error_type: type[NoInstance],
+        *,
+        group: str = DEFAULT_GROUP,
+        prefer_cluster: str | None = None,
+        metadata: Mapping[str, str] | None = None,
+        attempts: int = 3,
     ) -> None:
         if not isinstance(client, BlockingClient | Client):
             raise SettingsError(
@@ -57,29 +79,37 @@ class Balancer:
             )
         if attempts < 1:
             raise SettingsError(f"attempts must be at least 1, got {attempts}")
-        self.client, self.attempts, self.error_type = client, attempts, error_type
-        self._group, self._cluster = group, prefer_cluster
-        self._services: dict[str, ServiceName] = {}
-        if isinstance(services, Mapping):
-            pairs = list(services.items())
-        else:
-            names = [services] if isinstance(services, str) else services
-            pairs = [(name.rpartition("@@")[2], name) for name in names]
-        for host, text in pairs:
-            named_group, _, name = text.rpartition("@@")
-            service = ServiceName(named_group or group, name)
-            if not name or not re.fullmatch(r"[\w.-]+", host, re.ASCII):
-                raise SettingsError(f"{host!r} cannot be the host of a service: use services={{'HOST': {text!r}}}")
-            if self._services.setdefault(host.lower(), service) != service:
-                raise SettingsError(f"two services have the host {host.lower()!r}: use services={{'HOST': {text!r}}}")
-        self._avoided: dict[Address, float] = {}
-        self._misnamed: dict[Target, None] = {}
-        """Targets whose certificate was refused. The other name of their instance is tried first."""
+        self._client, self._attempts, self._group = client, attempts, group
+        self._clusters = frozenset(() if prefer_cluster is None else (prefer_cluster,))
+        self._metadata = check_metadata(metadata)
+        self._bans: dict[ServiceName, Bans] = {}
         self._lock = threads.new_lock()
         self._rng = random.Random()
         self._process_id = os.getpid()
 
-    def notice_fork(self, drop_connections: Callable[[], None]) -> None:
+    def start(self, service: str, *, route: str = "", is_repeatable: bool = False) -> Call:
+        """Choose the instance for the first attempt of a call. Only a service without known instances needs a request.
+
+        Args:
+            route: names the operation. One that fails at several instances bans none of them.
+            is_repeatable: the operation may run twice. Otherwise it is retried only if it was not sent.
+
+        Raises:
+            NoInstance: there is none.
+        """
+        self._notice_fork()
+        call = Call(self, self._name(service), route, is_repeatable)
+        call.find()
+        return call
+
+    async def start_async(self, service: str, *, route: str = "", is_repeatable: bool = False) -> Call:
+        """Do the same without blocking the event loop."""
+        self._notice_fork()
+        call = Call(self, self._name(service), route, is_repeatable)
+        await call.find_async()
+        return call
+
+    def _notice_fork(self, drop_connections: Callable[[], None] = lambda: None) -> None:
         """Drop the parent's connections in a forked process, or both would read each other's responses."""
         if self._process_id != os.getpid():
             with self._lock:
@@ -88,71 +118,49 @@ class Balancer:
                     self._rng.seed()  # or all workers would choose the same instances
                     self._process_id = os.getpid()
 
-    def start_call(self, scheme: str, host: str, port: int | None, method: str, *, can_resend: bool) -> Call | None:
-        """Return a call of the service that a host names; None if the host is an address.
+    def _name(self, text: str) -> ServiceName:
+        if not isinstance(text, str) or not text.rpartition("@@")[2]:
+            raise SettingsError(f"service must be a name, got {text!r}")
+        group, _, name = text.rpartition("@@")
+        return ServiceName(group or self._group, name)
 
-        Raises:
-            SettingsError: the host may be a service as well as a name in DNS.
-        """
-        service = self._services.get(host)
-        if service is None and (host == "localhost" or is_ip(host)):
-            return None
-        if service is None and "." in host:
-            raise SettingsError(
-                f"cannot tell whether {host} is a service: list it in services=[...], or mount a plain transport for it"
-            )
-        if port is not None:
-            raise SettingsError(f"a service has no port, got {host}:{port}: remove it, or mount a plain transport")
-        is_repeatable = can_resend and method.upper() in _IDEMPOTENT
-        return Call(self, service or ServiceName(self._group, host), scheme, host, is_repeatable)
+    def _find_bans(self, service: ServiceName) -> Bans:
+        if (found := self._bans.get(service)) is None:
+            with self._lock:
+                remember(self._bans, service, found := self._bans.get(service) or Bans())
+        return found
 
-    def choose(self, instances: Sequence[Instance]) -> Instance:
-        """Choose by weight: among instances that have not just failed, and of these among the preferred cluster."""
-        if self._avoided:
-            now = monotonic_seconds()
-            instances = [each for each in instances if self._avoided.get(address_of(each), 0) <= now] or instances
-        if self._cluster is not None:
-            instances = [each for each in instances if each.cluster == self._cluster] or instances
-        return self._rng.choices(instances, [each.weight for each in instances])[0]
-
-    def report(self, address: Address, *, has_failed: bool) -> None:
-        """Note the result of an attempt."""
-        with self._lock:
-            self._avoided.pop(address, None)
-            if has_failed:
-                self._avoided[address] = monotonic_seconds() + _AVOID_SECONDS
-                if len(self._avoided) > _REMEMBERED_COUNT_MAX:
-                    del self._avoided[next(iter(self._avoided))]
-
-    def report_name(self, refused: Target, other: Target) -> None:
-        """Note that the certificate of an instance may have its other name. That saves later calls a handshake."""
-        with self._lock:
-            self._misnamed.pop(other, None)
-            self._misnamed[refused] = None
-            if len(self._misnamed) > _REMEMBERED_COUNT_MAX:
-                del self._misnamed[next(iter(self._misnamed))]
+    def _peek(self, service: ServiceName) -> Pool:
+        client: BlockingClient | Client | None = self._client
+        if isinstance(client, BlockingClient):
+            client = client._background.opened if client._background else None
+        return EMPTY if client is None else client.naming._peek_usable(service.name, service.group)
 
 
 class Call:
-    """The attempts of one request. ``find`` or ``find_async`` comes first."""
+    """The attempts of one call. Report the end of each with ``succeed`` or ``retry_after``."""
 
-    target: Target
-    """The destination of the next attempt."""
+    instance: Instance
+    """The instance for the next attempt."""
+    address: tuple[str, int]
+    """Its host and port."""
+    _hint = ""
 
-    def __init__(self, balancer: Balancer, service: ServiceName, scheme: str, host: str, is_repeatable: bool) -> None:
-        self._balancer, self._service, self._is_repeatable = balancer, service, is_repeatable
-        self._scheme, self._host = scheme, host
-        self._targets: list[Target] = []
-        """The ways to reach the chosen instance."""
-        self._instances: Sequence[Instance] = ()
+    def __init__(self, balancer: Balancer, service: ServiceName, route: str, is_repeatable: bool) -> None:
+        self._balancer, self._service, self._route, self._is_repeatable = balancer, service, route, is_repeatable
+        self._bans, self._metadata = balancer._find_bans(service), balancer._metadata
+        if selections := _selections.get():
+            selected = selections.get("@@".join(service)) or selections.get(service.name) or {}
+            self._metadata = {**self._metadata, **selected}
+        self._pool = EMPTY
         self._tried: list[Address] = []
 
     def find(self) -> None:
-        """Choose the first instance. Only a service without known instances needs a request to the server."""
-        client = self._balancer.client
+        """Choose the first instance."""
+        client = self._balancer._client
         if not isinstance(client, BlockingClient):
             raise SettingsError("blocking calls need a client of nacos_core.connect")
-        if not (found := self._peek()):
+        if not (found := self._balancer._peek(self._service)):
             with self._explain_lookup():
                 loop, naming = client.naming._find()
                 found = loop.wait_for(naming._find_usable(self._service.name, self._service.group))
@@ -160,8 +168,8 @@ class Call:
 
     async def find_async(self) -> None:
         """Do the same without blocking the event loop."""
-        client = self._balancer.client
-        if found := self._peek():
+        client = self._balancer._client
+        if found := self._balancer._peek(self._service):
             self._start(found)
         elif isinstance(client, BlockingClient):
             await anyio.to_thread.run_sync(self.find, abandon_on_cancel=True)
@@ -170,76 +178,49 @@ class Call:
                 found = await client.naming._find_usable(self._service.name, self._service.group)
             self._start(found)
 
-    def refuse_address(self) -> NoInstance:
-        """Return the error for an instance to which no connection can be made."""
-        return self._balancer.error_type(f"{self._describe()} has an invalid address: {self.target.authority!r}")
-
-    def restore_location(self, location: str) -> str:
-        """Return the target of a redirect as the caller would name it."""
-        if not self.target.is_addressed:
-            return location
-        return self.target.restore_location(location, f"{self._scheme}://{self._host}")
-
-    def explain(self, error: Exception) -> None:
-        """Add a note to the last error if the call used TLS although its URL does not say so."""
-        if self.target.scheme != self._scheme:
-            error.add_note(
-                f"The instance {self.target.authority} of {self._describe()} is marked secure. It must use TLS, with a"
-                f" trusted certificate for {self._host} or {self.target.address[0]}."
-            )
-
-    def retry_after_status(self, status: int) -> bool:
-        """Note a response. Return whether to send the request again, to the new ``target``."""
-        if status in _UNAVAILABLE:
-            return self.retry_after(Failure.UNAVAILABLE)
-        self._balancer.report(self.target.address, has_failed=False)
-        return False
+    def succeed(self) -> None:
+        """Note that the instance has answered. An error of the application is an answer too."""
+        self._bans.note_success(self.address, self._route)
 
     def retry_after(self, failure: Failure) -> bool:
-        """Note a failure. Return whether to send the request again, to the new ``target``."""
-        if failure is Failure.CERTIFICATE and self.target is not self._targets[-1]:
-            self._balancer.report_name(self.target, self._targets[-1])
-            self.target = self._targets[-1]
-            return True
-        self._balancer.report(self.target.address, has_failed=True)
-        self._tried.append(self.target.address)
-        is_unsent = failure in (Failure.NOT_SENT, Failure.CERTIFICATE)
-        is_safe = is_unsent or (self._is_repeatable and failure is not Failure.SLOW)
-        if not is_safe or len(self._tried) >= self._balancer.attempts:
+        """Note a failure. Return whether to send the call again, to the new ``address``."""
+        self._pool = self._balancer._peek(self._service) or self._pool
+        if failure is Failure.NOT_SENT:
+            self._bans.note_unreachable(self.address)
+        else:
+            self._bans.note_failure(self.address, self._route, self._pool)
+        self._tried.append(self.address)
+        is_safe = failure is Failure.NOT_SENT or (self._is_repeatable and failure is not Failure.SLOW)
+        if not is_safe or len(self._tried) >= self._balancer._attempts:
             return False
-        if others := [each for each in self._peek() or self._instances if address_of(each) not in self._tried]:
-            self._choose(others)
-            return True
-        return failure is Failure.BROKEN  # the instance may only have closed an idle connection
+        return self._choose() or failure is Failure.BROKEN  # the instance may only have closed an idle connection
 
-    def _peek(self) -> Sequence[Instance]:
-        client: BlockingClient | Client | None = self._balancer.client
-        if isinstance(client, BlockingClient):
-            client = client._background.opened if client._background else None
-        return () if client is None else client.naming._peek_usable(self._service.name, self._service.group)
+    def _start(self, found: Pool) -> None:
+        self._pool = found or self._balancer._peek(self._service)
+        if not self._choose():
+            lack = f" and the metadata {self._metadata}" if self._pool else self._hint
+            raise self._balancer._error_type(f"{self._describe()} has no healthy, enabled instance with a weight{lack}")
 
-    def _start(self, found: Sequence[Instance]) -> None:
-        self._instances = found or self._peek()
-        if not self._instances:
-            hint = "" if self._service in self._balancer._services.values() else _HINT
-            raise self._balancer.error_type(f"{self._describe()} has no healthy, enabled instance with a weight{hint}")
-        self._choose(self._instances)
+    def _choose(self) -> bool:
+        """Choose by weight: among instances that are not banned, and of these among the preferred cluster."""
+        wanted = self._pool.having(self._metadata)
+        for pool in (wanted.without(self._bans.current()), wanted):
+            for part in (pool.in_clusters(self._balancer._clusters), pool):
+                if (chosen := part.choose(self._balancer._rng, self._tried)) is not None:
+                    self._take(chosen)
+                    return True
+        return False
 
-    def _choose(self, instances: Sequence[Instance]) -> None:
-        targets = list_targets(self._balancer.choose(instances), self._scheme, self._host)
-        self._targets = sorted(targets, key=lambda each: each in self._balancer._misnamed)
-        self.target = self._targets[0]
+    def _take(self, instance: Instance) -> None:
+        self.instance, self.address = instance, address_of(instance)
 
     @contextmanager
     def _explain_lookup(self) -> Iterator[None]:
         try:
             yield
         except ClientError as error:
-            raise self._balancer.error_type(f"cannot find the instances of {self._describe()}: {error}") from error
+            raise self._balancer._error_type(f"cannot find the instances of {self._describe()}: {error}") from error
 
     def _describe(self) -> str:
         group, name = self._service
-        return f"service {name} (group {group}, namespace {self._balancer.client.namespace})"
-
-
-_HINT: Final = "; if its name has capitals, list it in services=[...]"
+        return f"service {name} (group {group}, namespace {self._balancer._client.namespace})"

@@ -1,4 +1,4 @@
-"""Calls by service name with httpx, and with its fork httpx2 (docs/reference/python.md).
+"""Calls by service name with httpx, and with its fork httpx2 (docs/reference/calls.md).
 
 The two have the same names, but share no class. So a request decides which library sends it, and the errors of this
 module belong to both.
@@ -18,7 +18,8 @@ from nacos_core.client.errors import reason_of
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
-from nacos_core.integrations.balancing import Balancer, Call, Failure
+from nacos_core.integrations.balancing import Failure
+from nacos_core.integrations.http_calls import HttpBalancer, HttpCall
 
 try:
     import httpx
@@ -124,6 +125,7 @@ class ServiceTransport(_Transport):
         services: names that a URL cannot express: with capitals or dots, or ``GROUP@@NAME``. A mapping gives each
             name a host of your choice.
         prefer_cluster: use other clusters only if this one has no working instance.
+        metadata: use only instances with all these pairs.
         attempts: maximum number of attempts for a request.
         transport: sends the requests, for example ``httpx.HTTPTransport(verify=context)``. None: the library's default.
     """
@@ -135,11 +137,18 @@ class ServiceTransport(_Transport):
         group: str = DEFAULT_GROUP,
         services: Iterable[str] | Mapping[str, str] = (),
         prefer_cluster: str | None = None,
+        metadata: Mapping[str, str] | None = None,
         attempts: int = 3,
         transport: Transport | None = None,
     ) -> None:
-        self._balancer = Balancer(
-            client, group, services, prefer_cluster=prefer_cluster, attempts=attempts, error_type=NoInstance
+        self._balancer = HttpBalancer(
+            client,
+            NoInstance,
+            group=group,
+            services=services,
+            prefer_cluster=prefer_cluster,
+            metadata=metadata,
+            attempts=attempts,
         )
         self._transports: list[Any] = [transport] if transport else list(_open_defaults())
 
@@ -152,7 +161,7 @@ class ServiceTransport(_Transport):
         library = _find_library(request)
         need = "{0}.Client needs a blocking transport, such as {0}.HTTPTransport"
         transport = self._choose(library.BaseTransport, need)
-        self._balancer.notice_fork(self.close)
+        self._balancer._notice_fork(self.close)
         with _translate_errors():
             if (call := self._start_call(request)) is None:
                 return transport.handle_request(request)
@@ -216,9 +225,11 @@ class ServiceTransport(_Transport):
                 return each
         raise InvalidCall(need.format(kind.__module__.partition(".")[0]))
 
-    def _start_call(self, request: Request) -> Call | None:
+    def _start_call(self, request: Request) -> HttpCall | None:
         url, can_resend = request.url, isinstance(request.stream, httpx.ByteStream | httpx2.ByteStream)
-        return self._balancer.start_call(url.scheme, url.host, url.port, request.method, can_resend=can_resend)
+        return self._balancer.start_call(
+            url.scheme, url.host, url.port, request.method, url.path, can_resend=can_resend
+        )
 
 
 def _open_defaults() -> Iterator[Transport]:
@@ -245,7 +256,7 @@ def _translate_errors() -> Iterator[None]:
         raise
 
 
-def _direct(request: Request, call: Call) -> Any:
+def _direct(request: Request, call: HttpCall) -> Any:
     """Return a copy for the chosen instance."""
     library, target = _find_library(request), call.target
     if not target.is_valid:
@@ -265,7 +276,7 @@ def _direct(request: Request, call: Call) -> Any:
     return copy
 
 
-def _restore(response: Response, call: Call) -> Response:
+def _restore(response: Response, call: HttpCall) -> Response:
     if response.has_redirect_location:
         location = response.headers["Location"]
         if (restored := call.restore_location(location)) != location:
@@ -279,10 +290,10 @@ def _is_about_certificate(error: BaseException | None) -> bool:
     return error is not None
 
 
-def _retry_after(library: Library, error: Exception, call: Call) -> bool:
+def _retry_after(library: Library, error: Exception, call: HttpCall) -> bool:
     match error:
         case library.ConnectError() if _is_about_certificate(error):
-            return call.retry_after(Failure.CERTIFICATE)
+            return call.retry_after_certificate()
         case library.ConnectError() | library.ConnectTimeout():
             return call.retry_after(Failure.NOT_SENT)
         case library.NetworkError() | library.RemoteProtocolError():

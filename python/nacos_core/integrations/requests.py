@@ -1,4 +1,4 @@
-"""Calls by service name with requests (docs/reference/python.md)."""
+"""Calls by service name with requests (docs/reference/calls.md)."""
 
 import ssl
 from collections.abc import Iterable, Mapping
@@ -14,7 +14,8 @@ from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
-from nacos_core.integrations.balancing import Balancer, Call, Failure
+from nacos_core.integrations.balancing import Failure
+from nacos_core.integrations.http_calls import HttpBalancer, HttpCall
 from nacos_core.integrations.targets import DEFAULT_PORTS
 
 
@@ -29,7 +30,7 @@ class InvalidCall(SettingsError, requests.RequestException):
 class _ForInstance(requests.PreparedRequest):
     """A copy of a request for the chosen instance."""
 
-    def __init__(self, request: requests.PreparedRequest, call: Call) -> None:
+    def __init__(self, request: requests.PreparedRequest, call: HttpCall) -> None:
         self.target = target = call.target
         if not target.is_valid:
             raise call.refuse_address()
@@ -43,7 +44,7 @@ class ServiceAdapter(HTTPAdapter):
     """An adapter for requests that sends ``http://SERVICE/path`` to an instance.
 
     Args:
-        group, services, prefer_cluster, attempts: as for ``ServiceTransport``.
+        group, services, prefer_cluster, metadata, attempts: as for ``ServiceTransport``.
         pool_maxsize: maximum number of idle connections to each instance.
     """
 
@@ -54,11 +55,18 @@ class ServiceAdapter(HTTPAdapter):
         group: str = DEFAULT_GROUP,
         services: Iterable[str] | Mapping[str, str] = (),
         prefer_cluster: str | None = None,
+        metadata: Mapping[str, str] | None = None,
         attempts: int = 3,
         pool_maxsize: int = DEFAULT_POOLSIZE,
     ) -> None:
-        self._balancer = Balancer(
-            client, group, services, prefer_cluster=prefer_cluster, attempts=attempts, error_type=NoInstance
+        self._balancer = HttpBalancer(
+            client,
+            NoInstance,
+            group=group,
+            services=services,
+            prefer_cluster=prefer_cluster,
+            metadata=metadata,
+            attempts=attempts,
         )
         super().__init__(pool_connections=100, pool_maxsize=pool_maxsize)  # a pool for each instance
 
@@ -79,7 +87,7 @@ class ServiceAdapter(HTTPAdapter):
         proxies: Any = None,
     ) -> requests.Response:
         """Send a request of a session."""
-        self._balancer.notice_fork(self.close)
+        self._balancer._notice_fork(self.close)
         try:
             call = self._start_call(request)
         except SettingsError as error:
@@ -93,7 +101,7 @@ class ServiceAdapter(HTTPAdapter):
             try:
                 response = super().send(_ForInstance(request, call), stream, timeout, verify, cert, proxies={})
             except (requests.ConnectionError, requests.Timeout) as error:
-                if not call.retry_after(_classify(error)):
+                if not _retry_after(error, call):
                     call.explain(error)
                     raise
             else:
@@ -113,20 +121,20 @@ class ServiceAdapter(HTTPAdapter):
             return host, {**options, "server_hostname": request.target.name}
         return host, options
 
-    def _start_call(self, request: requests.PreparedRequest) -> Call | None:
+    def _start_call(self, request: requests.PreparedRequest) -> HttpCall | None:
         url = urlsplit(request.url or "")
         port = None if url.port == DEFAULT_PORTS.get(url.scheme) else url.port
         can_resend = isinstance(request.body, bytes | str | None)
         host, method = url.hostname or "", request.method or ""
-        if call := self._balancer.start_call(url.scheme, host, port, method, can_resend=can_resend):
+        if call := self._balancer.start_call(url.scheme, host, port, method, url.path, can_resend=can_resend):
             call.find()
         return call
 
 
-def _classify(error: requests.RequestException) -> Failure:
+def _retry_after(error: requests.RequestException, call: HttpCall) -> bool:
     reason = getattr(error.args[0], "reason", None)
     if isinstance(reason, SSLError) and isinstance(reason.args[0], ssl.SSLCertVerificationError | CertificateError):
-        return Failure.CERTIFICATE
+        return call.retry_after_certificate()
     if isinstance(error, NoInstance) or isinstance(reason, ConnectTimeoutError):  # a refused connection is one, too
-        return Failure.NOT_SENT
-    return Failure.SLOW if isinstance(error, requests.Timeout) else Failure.BROKEN
+        return call.retry_after(Failure.NOT_SENT)
+    return call.retry_after(Failure.SLOW if isinstance(error, requests.Timeout) else Failure.BROKEN)

@@ -7,7 +7,8 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from nacos_core.client import Instance
-from nacos_core.common.addresses import join_address, strip_brackets
+from nacos_core.client.choice import Address, address_of
+from nacos_core.common.addresses import join_address
 
 SECURE_KEY: Final = "secure"
 """The key in the metadata with which Spring Cloud Alibaba marks instances that use TLS."""
@@ -17,8 +18,6 @@ _LABEL: Final = r"(?!-)(?:[^\W_]|-){1,63}(?<!-)"
 _HOST_NAME: Final = re.compile(rf"(?:{_LABEL}\.)*(?!\d+$){_LABEL}")
 """The names that Tomcat and Django accept as ``Host`` (RFC 1123)."""
 _RESOLVABLE_NAME: Final = re.compile(r"(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?")
-
-Address = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,11 +72,6 @@ def list_targets(instance: Instance, scheme: str, host: str) -> list[Target]:
     by_service, by_address = Target("https", address, host), Target("https", address, address[0])
     # Java ends a handshake whose server name has an underscore.
     return [by_address, by_service] if by_service.is_addressed else [by_service, by_address]
-
-
-def address_of(instance: Instance) -> Address:
-    """Return host and port of an instance."""
-    return strip_brackets(instance.ip), instance.port
 
 
 def is_ip(host: str) -> bool:
