@@ -1,7 +1,8 @@
 """Errors, grouped by how the caller can react."""
 
+from collections.abc import Callable
 from enum import Enum
-from typing import ClassVar
+from typing import ClassVar, Self
 
 
 class NacosCoreError(Exception):
@@ -9,6 +10,16 @@ class NacosCoreError(Exception):
 
     wire_kind: ClassVar[str] = ""
     """Its name for our own client, where the codes of Nacos do not tell it from other errors."""
+
+    def __reduce__(self) -> tuple[Callable[..., Self], tuple[object, ...], dict[str, object]]:
+        """Let an error cross processes, although most constructors take other arguments than ``args``."""
+        return _restore, (type(self), self.args), {name: it for name, it in vars(self).items() if not callable(it)}
+
+
+def _restore[Error: BaseException](kind: type[Error], arguments: tuple[object, ...]) -> Error:
+    error = kind.__new__(kind)
+    error.args = arguments
+    return error
 
 
 class ClientError(NacosCoreError):

@@ -13,7 +13,8 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
-from functools import partial
+from functools import cache, partial
+from importlib import import_module
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, Self
 
@@ -26,6 +27,7 @@ from nacos_core.client.live import LiveSettings
 from nacos_core.client.locks import LockClient
 from nacos_core.client.opening import Client, import_all, open_client
 from nacos_core.client.parts import LazyPart
+from nacos_core.client.processes import Unpicklable
 from nacos_core.client.threads import Outcome
 from nacos_core.common.blocking_methods import Changes as Changes
 from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_items, blocking_iterator
@@ -121,6 +123,7 @@ class _Background:
             error = (self._end or ClientClosed(_CLOSED)) if task.cancelled() else task.exception()
             outcome.set(None if error else task.result(), error)
 
+        _notice_fork()
         if threading.get_native_id() == self._native_id:
             work.close()
             raise RuntimeError("a callback for progress runs in the thread of the client, so it cannot call the client")
@@ -202,7 +205,7 @@ class _Background:
             await self._loop.shutdown_asyncgens()
 
 
-class _Part[Target](Part[Target]):
+class _Part[Target](Part[Target], Unpicklable):
     """Blocking methods of one part of the client."""
 
     def __init__(
@@ -229,6 +232,7 @@ class BlockingConfigClient(_Part[Configurations]):
 
     def _remember(self, settings: LiveSettings[Any]) -> None:
         self._background().adopt(settings)
+        settings._notice_fork = _notice_fork
         self._live = [*(each for each in self._live if not each._is_closed), settings]
 
     get = blocking(Configurations.get)
@@ -289,7 +293,7 @@ class BlockingLockClient(_Part[LockClient]):
     lead = blocking_block(LockClient.lead)
 
 
-class BlockingClient:
+class BlockingClient(Unpicklable):
     """Client for the servers of one cluster, for any thread. Create it with ``connect``.
 
     A forked process gets a connection of its own at its first call. Registrations, watches and locks stay with the
@@ -323,6 +327,8 @@ class BlockingClient:
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
         if not callable(open):
             raise TypeError("create a client with nacos_core.connect(ADDRESS)")
+        _notice_fork()
+        _follow_uwsgi()
         self._open = open
         self._lock = threads.new_lock()
         self._is_closed = False
@@ -348,6 +354,7 @@ class BlockingClient:
     @property
     def server(self) -> str | None:
         """Return the URL of the connected server; None if there is no connection."""
+        _notice_fork()
         return None if self._background is None else self._background.client.server
 
     def close(self) -> None:
@@ -355,6 +362,7 @@ class BlockingClient:
         self._close(None)
 
     def _close(self, timeout_seconds: float | None, error: BaseException | None = None) -> None:
+        _notice_fork()
         with self._lock:
             self._is_closed = True
             _open_clients.discard(self)
@@ -374,6 +382,7 @@ class BlockingClient:
         return getattr(module, f"Blocking{name}")(find)
 
     def _running(self) -> _Background:
+        _notice_fork()
         if self._background is not None:
             return self._background
         with self._lock:
@@ -389,13 +398,15 @@ class BlockingClient:
             self._background.abandon_after_fork()
             self._background = None
         for each in self.config._live:
-            each._stop = lambda: None
+            each._stop, each._process_id = lambda: None, os.getpid()
         # Connect at once if there are settings: a worker may only read them, and never call the client.
         if inherited := [each for each in self.config._live if not each._is_closed]:
             self._background = _Background(self._open, inherited)
 
 
 _open_clients: Final[set[BlockingClient]] = set()
+_process_id = os.getpid()
+_fork_locks: Final[dict[int, threading.RLock]] = {}
 _abandoned: Final[list[_Background]] = []
 """Clients of the parent process. The garbage collector would run their cleanup here."""
 
@@ -407,21 +418,46 @@ def _pause_all() -> None:
                 loop.pause()
 
 
-def _close_all() -> None:
+def _close_all(**_: object) -> None:
     for client in list(_open_clients):
         client._close(_EXIT_SECONDS, getattr(sys, "last_value", None))  # an uncaught exception
 
 
+def _notice_fork() -> None:
+    """Handle a fork that was made in C, as by uWSGI. Python runs no hooks for it."""
+    if os.getpid() != _process_id:
+        with _fork_locks.setdefault(os.getpid(), threads.new_lock()):  # the parent's may be held for ever
+            if os.getpid() != _process_id:
+                _abandon_all_after_fork()
+
+
+def _follow_fork() -> None:
+    global _process_id
+    _process_id = 0  # in a new namespace, the child may have the id of its parent
+    _notice_fork()
+
+
+@cache
+def _follow_uwsgi() -> None:
+    """Let a worker connect at its start, and not only at its first request."""
+    if "uwsgi" in sys.builtin_module_names or "uwsgi" in sys.modules:
+        uwsgi: Any = import_module("uwsgi")
+        earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
+        uwsgi.post_fork_hook = lambda: (_notice_fork(), earlier())
+
+
 def _abandon_all_after_fork() -> None:
+    global _process_id
     threads.resume_loops()
     for client in list(_open_clients):
         client._abandon_after_fork()
+    _process_id = os.getpid()
+    if signals := sys.modules.get("celery.signals"):  # its workers end without the handlers of ``atexit``
+        signals.worker_process_shutdown.connect(_close_all)
 
 
 atexit.register(_close_all)
-PLATFORM.register_at_fork(
-    before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_abandon_all_after_fork
-)
+PLATFORM.register_at_fork(before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_follow_fork)
 
 
 def connect(

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 import anyio
-import anyio.to_thread
 import msgspec
 
+from nacos_core.client.threads import run_sync
 from nacos_core.common.names import Key
 from nacos_core.common.windows_names import is_device
 from nacos_core.system.atomic_file import replace_atomically, retry_while_in_use
@@ -67,7 +67,7 @@ class Cache:
             return None
         path = self._path(kind, key)
         try:
-            content = await anyio.to_thread.run_sync(retry_while_in_use, path.read_bytes)
+            content = await run_sync(retry_while_in_use, path.read_bytes)
             entry = msgspec.json.decode(content, type=_Entry[type])  # type: ignore[valid-type]
         except FileNotFoundError:
             return None
@@ -90,7 +90,7 @@ class Cache:
         """Run one action at a time, so that the latest value is kept."""
         async with self._lock:
             try:
-                await anyio.to_thread.run_sync(action, self._is_writable, *arguments)
+                await run_sync(action, self._is_writable, *arguments)
                 self._is_writable = True
             except OSError as error:
                 self._is_writable = False

@@ -3,10 +3,14 @@
 import logging
 import os
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Final
+
+from nacos_core.errors import SettingsError
 
 DEFAULT_SERVER: Final = "http://127.0.0.1:8848"
 _PREFIX: Final = "NACOS_CORE_"
+PASSWORD_FILE_VARIABLE: Final = "NACOS_CORE_PASSWORD_FILE"
 _USUAL: Final = {"SERVER": "NACOS_SERVER_ADDR", "NAMESPACE": "NACOS_NAMESPACE"}
 """Names that deployments of Nacos clients commonly have."""
 
@@ -26,6 +30,8 @@ def complete_login(
         return username, password
     for prefix in (_PREFIX, "NACOS_"):
         named, secret = (environment.get(prefix + each) or None for each in ("USERNAME", "PASSWORD"))
+        if prefix == _PREFIX and password is None and secret is None:
+            secret = _read_password_file(environment)
         if password is not None and named is not None:
             return named, password
         if password is None and secret is not None and (named is None or username in (None, named)):
@@ -34,3 +40,12 @@ def complete_login(
             _logger.warning("ignoring %sUSERNAME, because %sPASSWORD is not set", prefix, prefix)
             break
     return username, password
+
+
+def _read_password_file(environment: Mapping[str, str]) -> str | None:
+    if not (path := environment.get(PASSWORD_FILE_VARIABLE)):
+        return None
+    try:
+        return Path(path).read_text("utf-8-sig").rstrip("\r\n") or None
+    except (OSError, UnicodeError) as error:
+        raise SettingsError(f"cannot read the file of {PASSWORD_FILE_VARIABLE}: {error}") from None

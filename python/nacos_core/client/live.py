@@ -16,7 +16,9 @@ from nacos_core.client.callbacks import CallbackExit, call_back
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.client.outages import Outages
+from nacos_core.client.processes import Unpicklable
 from nacos_core.client.reports import Reporter, Verdict
+from nacos_core.client.threads import run_sync
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 
@@ -52,11 +54,9 @@ class Source(Protocol):
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
 
 
-class LiveSettings[Value]:
+class LiveSettings[Value](Unpicklable):
     """Settings that reload. ``client.config.live`` returns them. Any thread may use them."""
 
-    value: Value
-    """The last valid settings. A reload replaces the object, so read it once for values that belong together."""
     error: InvalidSettings | None
     """Why the published configurations are not in effect; None if they are."""
 
@@ -86,10 +86,21 @@ class LiveSettings[Value]:
         """Those of the client that reloads the settings."""
         self._process_id = os.getpid()
         self._calls_in_thread = False
+        self._notice_fork: Callable[[], None] = lambda: None
         self._stop: Callable[[], object] = lambda: None
 
     def __repr__(self) -> str:
         return f"<nacos_core.LiveSettings of {', '.join(self._names)}>"  # the value may hold secrets
+
+    @property
+    def value(self) -> Value:
+        """Return the last valid settings. A reload replaces them, so read them once for values that belong together."""
+        self._notice_fork()
+        return self._value
+
+    @value.setter
+    def value(self, value: Value) -> None:
+        self._value = value
 
     @property
     def is_stale(self) -> bool:
@@ -98,7 +109,8 @@ class LiveSettings[Value]:
         That is so while no server responds, while the server denies access, and after ``close``. Invalid content sets
         ``error`` instead.
         """
-        is_orphan = not self._calls_in_thread and os.getpid() != self._process_id  # only ``connect`` follows a fork
+        self._notice_fork()
+        is_orphan = os.getpid() != self._process_id  # only ``connect`` follows a fork
         return self._is_closed or is_orphan or self._outages.is_lost(self)
 
     def close(self) -> None:
@@ -278,7 +290,7 @@ class LiveSettings[Value]:
 
     async def _create(self, layers: Layers) -> Value | Refusal:
         # In a thread: a large content or a slow validator must not delay the connection.
-        return await anyio.to_thread.run_sync(self._builder.build, layers, abandon_on_cancel=True)
+        return await run_sync(self._builder.build, layers, abandon_on_cancel=True)
 
     async def _announce(self, error: InvalidSettings) -> None:
         self.error = error

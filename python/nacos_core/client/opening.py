@@ -22,6 +22,7 @@ from nacos_core.client.locks import LockClient
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.own_task import in_own_task
 from nacos_core.client.parts import LazyPart
+from nacos_core.client.processes import Unpicklable
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import Tls, tls_for
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 
-class Client:
+class Client(Unpicklable):
     """Client for the servers of one cluster. Create it with ``open_client``."""
 
     namespace: str

@@ -21,6 +21,7 @@ from importlib import import_module
 from typing import Any, Final
 from weakref import WeakSet
 
+import anyio.lowlevel
 import anyio.to_thread
 
 from nacos_core.system.clock import monotonic_seconds
@@ -161,10 +162,26 @@ class Thread:
             self._ended.set(native_id)
 
 
+async def run_sync[*Arguments, Result](
+    call: Callable[[*Arguments], Result], *arguments: *Arguments, abandon_on_cancel: bool = False
+) -> Result:
+    """Do as anyio does. A blocking client avoids its pool, which waits for dead threads after a fork in C."""
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:
+        loop = None
+    if not isinstance(loop, Loop):
+        return await anyio.to_thread.run_sync(call, *arguments, abandon_on_cancel=abandon_on_cancel)
+    await anyio.lowlevel.checkpoint()
+    with anyio.CancelScope(shield=not abandon_on_cancel):
+        return await loop.run_in_executor(None, call, *arguments)
+    raise AssertionError("only an outer scope cancels")
+
+
 async def run_callback[Result](callback: Callable[[Any], Result], argument: object) -> Result:
     """Run code of the program outside the event loop: in a thread, or with gevent among the program's greenlets."""
     if _program_hub is None or not _is_patched():
-        return await anyio.to_thread.run_sync(callback, argument, abandon_on_cancel=True)
+        return await run_sync(callback, argument, abandon_on_cancel=True)
     loop, done = asyncio.get_running_loop(), asyncio.Event()
     outcome: Outcome[Result] = Outcome()
 
@@ -181,8 +198,8 @@ async def run_callback[Result](callback: Callable[[Any], Result], argument: obje
     return outcome.get()
 
 
-class _LookupThreads(ThreadPoolExecutor):
-    """Runs each lookup of a host name in a daemon thread.
+class _DaemonThreads(ThreadPoolExecutor):
+    """Runs each job, such as the lookup of a host name, in a daemon thread.
 
     The standard executor refuses work after the end of the main thread, and delays the end of the program.
     """
@@ -200,7 +217,7 @@ class _LookupThreads(ThreadPoolExecutor):
             else:
                 future.set_result(result)
 
-        threading.Thread(target=run, name="nacos-core lookup", daemon=True).start()
+        threading.Thread(target=run, name="nacos-core helper", daemon=True).start()
         return future
 
 
@@ -216,7 +233,7 @@ class Loop(asyncio.SelectorEventLoop):
         """Held while the loop works."""
         self._step.acquire()
         super().__init__(selector)
-        self.set_default_executor(_LookupThreads())
+        self.set_default_executor(_DaemonThreads())
 
     def time(self) -> float:
         """Return the time of a clock that tests do not replace."""

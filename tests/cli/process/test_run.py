@@ -8,7 +8,8 @@ import sys
 
 import pytest
 
-from support.agents import open_agents
+import nacos_core.testing
+from support.agents import Agents, open_agents
 from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
@@ -152,3 +153,15 @@ def test_program_ends_at_the_loss_of_its_lock_and_returns(agents):
     wait_until(lambda: len(read_pids()) == 2)
     with pytest.raises(ProcessLookupError):
         os.kill(read_pids()[0], 0)
+
+
+def test_python_child_logs_in_without_the_password_in_its_environment(tmp_path):
+    program = (
+        "import nacos_core, os; print(nacos_core.connect(request_timeout_seconds=60).config.get('a').text,"
+        "'Password-1' in str(os.environ))"
+    )
+    with nacos_core.testing.server(auth=True, password="Password-1") as server, Agents(server.url, tmp_path) as agents:
+        server.config.publish("a", "read")
+        agents.environment |= {"NACOS_CORE_USERNAME": "nacos", "NACOS_CORE_PASSWORD": "Password-1"}
+        done = agents.run("run", "--", sys.executable, "-c", program)
+    assert (done.stdout, done.stderr) == ("read False\n", "")

@@ -1,7 +1,8 @@
 """What ``sync`` and ``run`` share."""
 
-from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, contextmanager
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Final
 
@@ -53,6 +54,18 @@ def as_application(handler: Handler) -> Handler:
         ),
         server_options(),
     )(run)
+
+
+@contextmanager
+def share_login() -> Iterator[dict[str, str]]:
+    """Provide the variable with which a Python child logs in. Programs print their environment, but not a file."""
+    from nacos_core.client.environment import PASSWORD_FILE_VARIABLE
+
+    if not (password := os.environ.get("NACOS_CORE_PASSWORD")):
+        yield {}
+        return
+    with PLATFORM.share_secret(os.fsencode(password)) as path:
+        yield {PASSWORD_FILE_VARIABLE: path}
 
 
 def inherit_variables() -> dict[str, str]:

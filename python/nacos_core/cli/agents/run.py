@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from nacos_core.cli.agents.options import Opening, as_application
+from nacos_core.cli.agents.options import Opening, as_application, share_login
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, command, option
 from nacos_core.cli.shared.remote import ServerOptions
@@ -15,6 +15,7 @@ from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
+    from nacos_core import Client
     from nacos_core.cli.shared.printer import Printer
 
 _CACHES_HELP: Final = "after the drain, wait this long for callers (5s, and 35s more if Java subscribes)"
@@ -91,19 +92,23 @@ def main(
 
     supervisor: Supervisor | None = None
 
+    async def load(client: Client) -> dict[str, str]:
+        return login | await load_variables(out, client, env, group, allow)
+
     async def work() -> int:
         nonlocal supervisor
         async with opening as client:
             ports = [Registration(out, client, server, *each, group, **instance) for each in register]
             supervisor = Supervisor(out, ports, stop_signal)
-            start = partial(supervisor.run, program, partial(load_variables, out, client, env, group, allow))
+            start = partial(supervisor.run, program, partial(load, client))
             if lock is None:
                 return await start()
             async with client.locks.lead(lock, on_change=supervisor.follow_lead) as leader:
                 return await start(leader)
 
     try:
-        return anyio.run(work)
+        with share_login() as login:
+            return anyio.run(work)
     finally:
         if supervisor and supervisor.is_interrupted:
             _end_by_interrupt()

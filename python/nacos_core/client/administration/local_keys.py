@@ -6,7 +6,6 @@ from datetime import UTC, datetime
 from typing import Final, cast
 
 import anyio
-from anyio.to_thread import run_sync
 from msgspec.structs import replace
 
 from nacos_core.client.administration.config import Configurations
@@ -19,6 +18,7 @@ from nacos_core.client.errors import NotFound, NotSupported, Unreachable
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.http.location import is_before
 from nacos_core.client.spelling import option
+from nacos_core.client.threads import run_sync
 from nacos_core.errors import CasMismatch, ConfigRefused
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.admission import check_edits

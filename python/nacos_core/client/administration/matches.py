@@ -9,12 +9,11 @@ from contextlib import suppress
 from difflib import SequenceMatcher
 from typing import Final
 
-import anyio.to_thread
-
 from nacos_core.client.administration.one_config import VERSION_PATH, read_stored
 from nacos_core.client.administration.places import SEARCH_PATH, FoundPage
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.errors import NotFound
+from nacos_core.client.threads import run_sync
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.errors import NacosCoreError
 from nacos_core.formats.content_types import DEFAULT_TYPE
@@ -40,7 +39,7 @@ class Matches:
             query = self._remote.name_config(data_id, group) | {"secrets": "hide"}
             hidden = (await self._remote.admin.request("GET", VERSION_PATH, query))["content"]
         except NotFound:  # Nacos hides nothing
-            hidden = await anyio.to_thread.run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id)
+            hidden = await run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id)
         return find_lines(stored.content, hidden, pattern)
 
     async def list_other_namespaces(self, data_id: str, group: str, pattern: str) -> list[str]:

@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-import anyio.to_thread
 import msgspec
 
 from nacos_core.client.administration import effects, rollouts
@@ -15,6 +14,7 @@ from nacos_core.client.administration.terms import AnyChange, Change, id_of
 from nacos_core.client.answers import decode
 from nacos_core.client.config import ConfigClient
 from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, ServerRefused
+from nacos_core.client.threads import run_sync
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER, Key
 from nacos_core.common.objections import Objection
@@ -302,6 +302,6 @@ async def find_hidden_lines(remote: Remote, data_id: str, group: str, stored: St
     with suppress(NotFound):  # Nacos hides nothing
         query = remote.name_config(data_id, group) | {"secrets": "hide"}
         hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
-        if hidden != await anyio.to_thread.run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id):
+        if hidden != await run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id):
             return set(stored.content.splitlines()) - set(hidden.splitlines())
     return set()

@@ -5,8 +5,6 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import NamedTuple
 
-import anyio
-
 from nacos_core.client import contexts
 from nacos_core.client.administration import forecasts
 from nacos_core.client.administration.namespaces import explain_missing
@@ -17,6 +15,7 @@ from nacos_core.client.administration.terms import Progress, Terms
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
+from nacos_core.client.threads import run_sync
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import namespace_of
 from nacos_core.common.objections import Objection
@@ -116,11 +115,11 @@ class Sides:
         new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
         pair, is_mask_known = await self._pair(data_id, group, new, old)
         keys = pair.choose(names, only_missing=only_missing)
-        result = await anyio.to_thread.run_sync(pair.copy, keys)
+        result = await run_sync(pair.copy, keys)
         shown = KeyPromotion([pair.describe(each) for each in keys], "")
         if is_mask_known:
             compare = partial(hidden_difference, old.content, result.content, pair.format, data_id)
-            shown.difference = await anyio.to_thread.run_sync(compare, data_id, f"{data_id}, promoted")
+            shown.difference = await run_sync(compare, data_id, f"{data_id}, promoted")
         if result.is_template and not old.values:
             warn(f"{data_id} becomes a template, which the values of {self._target.namespace} fill in")
         return Planned(shown, old, result)
@@ -131,7 +130,7 @@ class Sides:
         known: set[str] = set()
         for remote, version in zip((self._source, self._target), stored, strict=True):
             known |= await find_hidden_lines(remote, data_id, group, version)
-        return await anyio.to_thread.run_sync(Pair, data_id, new, old, known), not known
+        return await run_sync(Pair, data_id, new, old, known), not known
 
 
 async def _list(remote: Remote, pattern: str, group: str) -> set[tuple[str, str]]:

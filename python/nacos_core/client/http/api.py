@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from urllib.parse import urlencode
 
 import anyio
-import anyio.to_thread
 
 from nacos_core import limits
 from nacos_core.client.administration.notes import warn_of_old_data
@@ -28,6 +27,7 @@ from nacos_core.client.http.responses import NoSuchPath, OnReceipt, read_respons
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
+from nacos_core.client.threads import run_sync
 from nacos_core.client.tls import Tls
 from nacos_core.common.names import CONFIRM_HEADER
 from nacos_core.errors import OutcomeUnknown
@@ -192,7 +192,7 @@ class AdminApi:
         located, headers = await self._prepare(server)
         read = partial(bulk.read_many, headers=headers, tls=self.tls, timeout_seconds=self._silence_seconds)
         try:
-            return [found, *await anyio.to_thread.run_sync(read, located, first.path, rest, abandon_on_cancel=True)]
+            return [found, *await run_sync(read, located, first.path, rest, abandon_on_cancel=True)]
         except AccessDenied as error:
             raise explain_denial(error, self.login, located) from None
 

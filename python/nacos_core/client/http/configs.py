@@ -8,8 +8,6 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import IO, Any, Final, Literal
 
-import anyio.to_thread
-
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
 from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi, ReadBody
@@ -17,6 +15,7 @@ from nacos_core.client.http.dialects import V1, V3, Dialect, Route
 from nacos_core.client.http.requests import Request
 from nacos_core.client.http.transfers import Download, build_upload
 from nacos_core.client.paging import CONFIGS, PagedList
+from nacos_core.client.threads import run_sync
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.formats.content_types import type_of_name
 from nacos_core.formats.difference import content_name, unified
@@ -171,7 +170,7 @@ class ConfigRoutes:
         before, before_name = await self._load_version(data_id, old, group)
         after, after_name = (now, f"{data_id} now") if new is None else await self._load_version(data_id, new, group)
         if not reveals:
-            before, after = await anyio.to_thread.run_sync(hide_pair, before, after, type_of_name(data_id), data_id)
+            before, after = await run_sync(hide_pair, before, after, type_of_name(data_id), data_id)
         return unified(before, after, before_name, after_name, reveals=reveals)
 
     async def _load_version(self, data_id: str, id: str, group: str) -> tuple[str, str]:

@@ -6,7 +6,7 @@ import socket
 import subprocess
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence, Set
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import IO, Any, NamedTuple, TextIO
 
@@ -237,6 +237,16 @@ class Platform(ABC):
     @abstractmethod
     def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:
         """Return the code of the only child when it ends. Meanwhile, process 1 collects the orphans."""
+
+    @contextmanager
+    def share_secret(self, secret: bytes) -> Iterator[str]:
+        """Provide the path of a file that only this user can read, and that ends with the block."""
+        import tempfile
+
+        with tempfile.NamedTemporaryFile(buffering=0, delete_on_close=False) as file:
+            file.write(secret)
+            file.close()
+            yield file.name
 
     @abstractmethod
     def kill_child(self, child: subprocess.Popen[bytes]) -> None:

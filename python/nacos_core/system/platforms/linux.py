@@ -6,8 +6,8 @@ import resource
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -27,6 +27,14 @@ _ACCESS_ATTRIBUTES: Final = ("system.posix_acl_access", "system.nfs4_acl", "secu
 
 class Linux(Unix):
     """See ``Platform`` for all methods, and proc(5) for the files."""
+
+    @contextmanager
+    def share_secret(self, secret: bytes) -> Iterator[str]:
+        import tempfile
+
+        with tempfile.TemporaryFile(buffering=0) as file:  # it has no name, so it also ends with a kill
+            file.write(secret)
+            yield f"/proc/{os.getpid()}/fd/{file.fileno()}"
 
     def allocate(self, descriptor: int, bytes_count: int) -> None:
         os.posix_fallocate(descriptor, 0, bytes_count)

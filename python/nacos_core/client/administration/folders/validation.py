@@ -3,8 +3,7 @@
 from collections.abc import Sequence
 from io import BytesIO
 
-import anyio
-
+from nacos_core.client.threads import run_sync
 from nacos_core.formats.validation import schema_protocol as protocol
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
@@ -24,7 +23,7 @@ async def find_syntax_error(type: str, content: str) -> str:
     """Return why a content does not parse; empty if it does, or if that is unknown. This needs no process."""
     if type not in TYPES or len(content) > TYPES[type]:
         return ""
-    verdict, why = await anyio.to_thread.run_sync(find_verdict, type, "", content.encode(), abandon_on_cancel=True)
+    verdict, why = await run_sync(find_verdict, type, "", content.encode(), abandon_on_cancel=True)
     return why if verdict == ValidationResult.TYPE else ""
 
 
@@ -33,7 +32,7 @@ async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, st
     program, requests = protocol.load_program(), b"".join(map(protocol.write_request, subjects))
     # Unlike ``anyio.run_process``, this keeps the output of a process that ends before it has read all requests.
     try:
-        done = await anyio.to_thread.run_sync(program.run_blocking, requests, protocol.choose_limits())
+        done = await run_sync(program.run_blocking, requests, protocol.choose_limits())
     except NoInterpreter as error:
         return [(ValidationResult.UNKNOWN, str(error))] * len(subjects)
     except OSError as error:

@@ -1,0 +1,110 @@
+"""Workers of uWSGI, Celery and multiprocessing follow the settings, and their calls return."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import httpx
+import pytest
+
+import nacos_core
+from support.node_process import clean_environment
+from support.node_thread import NodeThread
+from support.patience import PATIENCE_S, wait_until
+from support.ports import free_ports
+
+pytestmark = pytest.mark.process
+
+SHOP = """
+import json, os, time, nacos_core
+client = nacos_core.connect(cache="cache", application="shop", request_timeout_seconds=60)
+settings = client.config.live("shop.yaml", dict)
+
+def look(_=None):
+    return [os.getpid(), settings.value["pool"], settings.is_stale, client.config.get("other").text]
+
+def application(request, start):
+    start("200 OK", [])
+    return [json.dumps(look()).encode()]
+
+def wait_for_change(_=None):
+    print("waiting", flush=True)
+    while settings.value["pool"] == 1:
+        time.sleep(0.01)
+    return look()
+"""
+FORKED_IN_C = """
+import ctypes, json, os, signal, time, shop
+time.sleep(1)  # a thread that waits for the interpreter's lock during such a fork would block the child
+if ctypes.PyDLL(None).fork() == 0:
+    signal.alarm(120)
+    print(json.dumps(shop.wait_for_change()), flush=True)
+    os._exit(0)
+os.wait()
+"""
+FORK_SERVER = """
+import json, multiprocessing, shop
+if __name__ == "__main__":
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload(["shop"])
+    with context.Pool(1) as pool:
+        print(json.dumps(pool.apply(shop.wait_for_change)))
+"""
+
+
+@pytest.fixture
+def client(tmp_path):
+    (tmp_path / "shop.py").write_text(SHOP)
+    with NodeThread(tmp_path / "node") as node, nacos_core.connect(node.url) as connected:
+        connected.config.publish("shop.yaml", "pool: 1")
+        connected.config.publish("other", "read")
+        yield connected
+
+
+@pytest.fixture
+def start(client, tmp_path):
+    def start(*command, **options):
+        environment = clean_environment() | {"NACOS_CORE_SERVER": client.server, "PYTHONPATH": str(tmp_path)}
+        processes.append(subprocess.Popen(command, cwd=tmp_path, env=environment, start_new_session=True, **options))
+        return processes[-1]
+
+    processes = []
+    yield start
+    for each in processes:
+        if each.poll() is None:
+            os.killpg(each.pid, 9)
+        each.communicate()
+
+
+@pytest.mark.parametrize(
+    "program", [FORKED_IN_C, pytest.param(FORK_SERVER, marks=pytest.mark.thorough)], ids=["C", "forkserver"]
+)
+def test_forked_worker_gets_changes(program, client, start, tmp_path):
+    (tmp_path / "main.py").write_text(program)
+    process = start(sys.executable, "main.py", stdout=subprocess.PIPE, text=True)
+    assert process.stdout.readline() == "waiting\n"
+    client.config.publish("shop.yaml", "pool: 2")
+    assert json.loads(process.communicate(timeout=PATIENCE_S)[0])[1:] == [2, False, "read"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options", ["", "--threads 2", "--py-call-uwsgi-fork-hooks", "--max-requests 3 --min-worker-lifetime 1"]
+)
+def test_workers_of_uwsgi_get_changes(options, client, start):
+    def have(pool):
+        try:
+            pid, *state = httpx.get(f"http://127.0.0.1:{port}/", timeout=PATIENCE_S).json()
+        except httpx.ConnectError:
+            return False
+        seen[pid] = state
+        return list(seen.values()).count([pool, False, "read"]) >= 2
+
+    (port,), seen = free_ports(1), {}
+    words = f"--master --processes 2 --enable-threads --http-socket 127.0.0.1:{port} --module shop {options}"
+    start(Path(sys.executable).with_name("uwsgi"), "--virtualenv", sys.prefix, *words.split())
+    wait_until(lambda: have(1))
+    client.config.publish("shop.yaml", "pool: 2")
+    wait_until(lambda: have(2))
