@@ -15,6 +15,7 @@ from nacos_core.cli.shared import kinds, remote
 from nacos_core.cli.shared.commands import argument, check_choice, command, flag, option
 from nacos_core.cli.shared.exit_codes import DONE, INTERRUPTED, REFUSED
 from nacos_core.client.errors import AccessDenied, NoSuchRoute
+from nacos_core.client.paging import IncompleteList
 from nacos_core.client.servers import parse_servers
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.domain.accounts import ADMINISTRATOR
@@ -121,6 +122,8 @@ def main(out: Printer, user: str | None, namespace: Sequence[str], **options: An
         return anyio.run(until_signalled, partial(_migrate, out, args), DONE if args.follow else INTERRUPTED)
     except NoSuchRoute as error:
         raise nacos_core.NotSupported(anyio.run(error.explain)) from None
+    except IncompleteList as error:
+        raise IncompleteList(f"{error}. What this run has copied stays, and the next one copies the rest") from None
 
 
 def _read_login(out: Printer, user: str | None) -> tuple[str | None, str | None]:

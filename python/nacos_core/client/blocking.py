@@ -443,7 +443,12 @@ def _follow_uwsgi() -> None:
     if "uwsgi" in sys.builtin_module_names or "uwsgi" in sys.modules:
         uwsgi: Any = import_module("uwsgi")
         earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
-        uwsgi.post_fork_hook = lambda: (_notice_fork(), earlier())
+
+        def follow() -> None:
+            _notice_fork()
+            earlier()
+
+        uwsgi.post_fork_hook = follow
 
 
 def _abandon_all_after_fork() -> None:

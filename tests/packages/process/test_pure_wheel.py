@@ -159,13 +159,13 @@ for folder in ("client", "integrations", "migration", "config_folders", "cli"):
 @pytest.mark.thorough
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
-    of_nodes = {"cli", "dev.command", "program", "dev.server", "cluster.recover"}
+    of_nodes = {"dev.command", "program", "dev.server", "cluster.recover"}
     of_nodes |= {"backup.in_place", "backup.restore", "backup.restore_work"}
     of_templates = {f"client.administration.extraction.{name}" for name in ("extract", "places", "proposals")}
     of_templates.add("client.administration.values")
     code, out, err = pure.python("-c", LOAD_ALL)
     assert (code, err) == (0, "")
-    assert set(out.split()) == {"seeds.reading", *(f"tools.{name}" for name in of_nodes), *of_templates}
+    assert set(out.split()) == {"config_folders.reading", "cli", *(f"cli.{name}" for name in of_nodes), *of_templates}
 
 
 APPLICATION = """
