@@ -28,7 +28,18 @@ from nacos_core.common.own_servers import ClientOptions
 from nacos_core.domain.backups import Description
 from nacos_core.domain.naming.model import ServicePage
 from nacos_core.features.locks.state import Lock
-from nacos_core.integrations import asgi, balancing, django, gunicorn, httpx, requests, sqlalchemy
+from nacos_core.integrations import (
+    aiohttp,
+    asgi,
+    balancing,
+    django,
+    grpc,
+    gunicorn,
+    httpx,
+    registration,
+    requests,
+    sqlalchemy,
+)
 from nacos_core.node import embedded
 from nacos_core.results import conversions
 
@@ -47,7 +58,15 @@ BLOCKS: dict[Any, str] = {
 
 INTERNAL = ("cluster", "hub", "process_events", "pushes", "raft", "standing", "state_machine")
 """Members of a node that only this project uses."""
+GRPC_METHODS = (
+    *("unary_unary", "unary_stream", "stream_unary", "stream_stream"),
+    *("subscribe", "unsubscribe", "get_state", "wait_for_state_change", "channel_ready"),
+)
 HTTP_METHODS = ("handle_request", "handle_async_request", "close", "aclose", "send")
+GRPC_METHODS = (
+    *("unary_unary", "unary_stream", "stream_unary", "stream_stream"),
+    *("subscribe", "unsubscribe", "get_state", "wait_for_state_change", "channel_ready"),
+)
 HTTP_METHODS += ("build_connection_pool_key_attributes",)
 """Methods that httpx and requests call."""
 SAME_ATTRIBUTES = ("text", *(name for name in nacos_core.Config.__struct_fields__ if name != "content"))
@@ -136,10 +155,16 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         (
             Entry("httpx.ServiceTransport", httpx.ServiceTransport, is_created=True, hidden=HTTP_METHODS),
             Entry("requests.ServiceAdapter", requests.ServiceAdapter, "adapter", is_created=True, hidden=HTTP_METHODS),
+            Entry("aiohttp.ServiceMiddleware", aiohttp.ServiceMiddleware, is_created=True),
+            Entry("grpc.ServiceChannel", grpc.ServiceChannel, "channel", is_created=True, hidden=GRPC_METHODS),
+            Entry(
+                "grpc.AsyncServiceChannel", grpc.AsyncServiceChannel, "channel", is_created=True, hidden=GRPC_METHODS
+            ),
             Entry("balancing.selecting", balancing.selecting),
             Entry("balancing.Balancer", balancing.Balancer, "balancer", is_created=True),
             Entry("balancing.Call", balancing.Call, "call", hidden=("find", "find_async")),
             Entry("asgi.Registration", asgi.Registration, is_created=True),
+            Entry("registration.Registered", registration.Registered, is_created=True),
             Entry("gunicorn.register", gunicorn.register),
             Entry("django.follow", django.follow),
             Entry("sqlalchemy.follow", sqlalchemy.follow),

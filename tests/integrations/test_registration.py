@@ -49,7 +49,7 @@ async def without_lifespan(scope: Any, receive: Any, send: Any) -> None:
 def test_instance_exists_only_while_the_server_listens(backend: str, nacos_client: Any, monkeypatch: Any) -> None:
     listeners: list[Any] = []
     scans: list[None] = []
-    monkeypatch.setattr(asgi, "_list_listeners", lambda: scans.append(None) or listeners)
+    monkeypatch.setattr(asgi, "list_listeners", lambda: scans.append(None) or listeners)
     app = Registration(
         without_lifespan, "orders", client=nacos_client, group="G", weight=2, metadata={"a": "b"}, secure=True
     )
@@ -90,7 +90,7 @@ def test_listening_sockets_are_found(monkeypatch: Any, is_answered: bool) -> Non
     if not is_answered:
         monkeypatch.setattr(socket, "SO_ACCEPTCONN", 9999)  # the kernel refuses it, as that of macOS does
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as other:
-        found = asgi._list_listeners()
+        found = asgi.list_listeners()
         assert (server.getsockname() in found, other.getsockname() in found) == (True, False)
 
 
@@ -193,3 +193,16 @@ def test_several_ports_need_a_choice(nacos_client: Any, monkeypatch: Any, caplog
     monkeypatch.setenv("NACOS_CORE_INSTANCE_IP", "10.0.0.9")
     monkeypatch.setenv("NACOS_CORE_INSTANCE_PORT", "30081")
     assert join(nacos_client, listeners) == (True, ["10.0.0.9:30081"])
+
+
+def test_middleware_of_litestar_names_the_remedy() -> None:
+    from litestar import Litestar, get
+    from litestar.middleware import DefineMiddleware
+
+    @get("/")
+    async def index() -> str:
+        return "tea"
+
+    with pytest.raises(SettingsError, match=r"Registration\(Litestar\(...\), 'orders'\)"):
+        Litestar([index], middleware=[DefineMiddleware(Registration, service="orders")], logging_config=None)
+    assert Registration(app := Litestar([index], logging_config=None), "orders").app is app

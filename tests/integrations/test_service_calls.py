@@ -1,4 +1,4 @@
-"""Calls by service name with httpx and requests, against a real node and real HTTP servers."""
+"""Calls by service name with httpx, requests and aiohttp, against a real node and real HTTP servers."""
 
 import os
 import shutil
@@ -13,8 +13,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
+import aiohttp
 import anyio
 import httpx
 import httpx2
@@ -26,6 +28,7 @@ import nacos_core
 from nacos_core import SettingsError
 from nacos_core.client import naming
 from nacos_core.integrations import balancing, bans
+from nacos_core.integrations.aiohttp import ServiceMiddleware
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support import web_applications
@@ -37,7 +40,12 @@ if TYPE_CHECKING:
     from support.node_thread import NodeThread
 
 CERTIFICATE = str(Path(web_applications.__file__).with_name("localhost.pem"))
-CONNECTION_ERRORS = (httpx.TransportError, httpx2.TransportError, requests.ConnectionError)
+CONNECTION_ERRORS = (
+    httpx.TransportError,
+    httpx2.TransportError,
+    requests.ConnectionError,
+    aiohttp.ClientConnectionError,
+)
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.load_verify_locations(CERTIFICATE)
 
@@ -89,6 +97,8 @@ class Shop:
     def configure(self, **options: Any) -> None:
         if self.library == "requests":
             self.http: Any = self._stack.enter_context(ServiceAdapter(self.client, **options).session())
+        elif self.library == "aiohttp":
+            self.http = ServiceMiddleware(self.client, **options)
         elif self.library == "httpx":
             transport = ServiceTransport(self.client, transport=self.module.HTTPTransport(verify=CONTEXT), **options)
             self.http = self._stack.enter_context(self.module.Client(transport=transport))
@@ -124,10 +134,17 @@ class Shop:
             async with self.module.AsyncClient(transport=self.http) as http:
                 return await http.request(method, url, content=content, timeout=timeout, follow_redirects=True)
 
-        return anyio.run(send)
+        async def send_with_aiohttp() -> Any:
+            data = body if isinstance(body, bytes | None) else stream()
+            limit = aiohttp.ClientTimeout(PATIENCE_S, sock_read=getattr(timeout, "read", timeout))
+            session = aiohttp.ClientSession(middlewares=[self.http], trust_env=True, timeout=limit)
+            async with session as http, http.request(method, url, data=data, ssl=CONTEXT) as response:
+                return SimpleNamespace(status_code=response.status, url=response.url)
+
+        return anyio.run(send_with_aiohttp if self.library == "aiohttp" else send)
 
 
-@pytest.fixture(params=["httpx", "asynchronous httpx2", "requests", "httpx2", "asynchronous httpx"])
+@pytest.fixture(params=["httpx", "asynchronous httpx2", "requests", "aiohttp", "httpx2", "asynchronous httpx"])
 def shop(request: pytest.FixtureRequest, nacos_client: nacos_core.BlockingClient) -> Iterator[Shop]:
     with ExitStack() as stack:
         yield Shop(request.param, nacos_client, stack)
@@ -196,7 +213,7 @@ def test_timeout_and_status_500_are_not_retried(shop: Shop) -> None:
     near.statuses = [500, "hang"]
     shop.configure(prefer_cluster="near")
     assert shop.call().status_code == 500
-    with pytest.raises((shop.module.ReadTimeout, requests.ReadTimeout)):
+    with pytest.raises((shop.module.ReadTimeout, requests.ReadTimeout, aiohttp.SocketTimeoutError)):
         shop.call(
             timeout=(PATIENCE_S, 0.05) if shop.library == "requests" else shop.module.Timeout(PATIENCE_S, read=0.05)
         )
@@ -232,8 +249,10 @@ def test_hosts_that_are_no_services(shop: Shop, monkeypatch: pytest.MonkeyPatch)
     provider = shop.add()
     assert shop.call(url=f"http://127.0.0.1:{provider.server_port}/").status_code == 200
     for url in ("https://shop.invalid/", "http://payments:8080/", "http://payments/to/http://shop.invalid/"):
-        with pytest.raises(SettingsError, match="plain transport") as caught:
+        with pytest.raises(SettingsError, match=r"plain transport|middlewares=") as caught:
             shop.call(url=url)
+        if isinstance(caught.value, aiohttp.ClientError):
+            continue
         assert isinstance(caught.value, shop.module.HTTPError | requests.RequestException)
         assert caught.value.request.url in (url, "http://shop.invalid/")
 
@@ -252,6 +271,11 @@ def test_redirects_name_services(shop: Shop) -> None:
     assert str(shop.call("POST", "http://payments/to//b", b"1").url) == "http://payments/b"
     assert str(shop.call("POST", "http://payments/to/http://stock/c", b"2").url) == "http://stock/c"
     assert (payments.seen[1], stock.seen) == (("payments", "/b", b"1"), [("stock", "/c", b"2")])
+
+
+def test_redirect_to_the_own_address_names_the_service(shop: Shop) -> None:
+    port = shop.add("order_service").server_port
+    assert str(shop.call(url=f"http://order_service/to/http://127.0.0.1:{port}/b").url) == "http://order_service/b"
 
 
 def test_ipv6_instances(nacos_client: nacos_core.BlockingClient, monkeypatch: pytest.MonkeyPatch) -> None:

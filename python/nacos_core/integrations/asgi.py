@@ -3,10 +3,8 @@
 import logging
 import os
 import signal
-import socket
 import threading
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
-from contextlib import suppress
 from functools import partial
 from itertools import count
 from typing import Any, Final
@@ -18,6 +16,8 @@ from anyio.abc import TaskGroup
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
+from nacos_core.errors import SettingsError
+from nacos_core.integrations.listeners import list_listeners
 from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Presence
 from nacos_core.system.platforms import PLATFORM
 
@@ -31,6 +31,7 @@ _SEARCH_SECONDS: Final = _POLL_SECONDS if PLATFORM.lists_sockets else 1.0
 _SEARCHES_COUNT_MAX: Final = round(30 / _SEARCH_SECONDS)
 """Then an empty search is logged. On Windows it also ends: only the sockets of Python can be found there."""
 
+_LITESTAR_ROUTES: Final = ("litestar.routes", "litestar.middleware._internal")
 _STOP_SIGNAL: Final = PLATFORM.termination_signal
 
 _logger = logging.getLogger(__name__)
@@ -65,6 +66,9 @@ class Registration:
         drain_seconds: float = DRAIN_SECONDS,
         secure: bool = False,
     ) -> None:
+        if getattr(app, "__module__", "").startswith(_LITESTAR_ROUTES):
+            remedy = f"wrap the application instead: app = Registration(Litestar(...), {service!r})"
+            raise SettingsError(f"Litestar passes no lifespan events to its middleware, so {remedy}")
         self.app = app
         self._presence = partial(
             Presence, service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure
@@ -78,7 +82,8 @@ class Registration:
         if scope["type"] == "lifespan":
             return await self._run_lifespan(scope, receive, send)
         if is_first:
-            _logger.warning("not registering with service %s: the server sends no lifespan events", self._service)
+            remedy = "wrap the whole application in Registration, and switch on the lifespan of the server"
+            _logger.warning("not registering with service %s: got no lifespan events; %s", self._service, remedy)
         return await self.app(scope, receive, send)
 
     async def _run_lifespan(self, scope: Message, receive: Receive, send: Send) -> None:
@@ -185,7 +190,7 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
     for attempt in count():
         await anyio.sleep(_SEARCH_SECONDS if uvicorn is None else _POLL_SECONDS)
         if uvicorn is None:
-            names = _list_listeners()
+            names = list_listeners()
             if not PLATFORM.lists_sockets and not names and attempt >= _SEARCHES_COUNT_MAX:
                 _logger.error("not registering with service %s: found no socket, so use uvicorn", presence.service)
                 return
@@ -199,24 +204,3 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
             if await anyio.to_thread.run_sync(presence.join, listeners, abandon_on_cancel=True):
                 return
             await anyio.sleep(RETRY_SECONDS)
-
-
-def _list_listeners() -> list[Any]:
-    """Return the addresses of the listening sockets of this process."""
-    names = []
-    for found in PLATFORM.find_sockets():
-        with suppress(OSError):
-            if _is_listening(found):
-                names.append(found.getsockname())
-    return names
-
-
-def _is_listening(found: socket.socket) -> bool:
-    with suppress(OSError):
-        return bool(found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN))
-    # macOS does not answer that option. A bound stream socket without a peer comes closest.
-    with suppress(OSError):
-        found.getpeername()
-        return False
-    name = found.getsockname()
-    return found.type == socket.SOCK_STREAM and bool(name[1] if isinstance(name, tuple) else name)

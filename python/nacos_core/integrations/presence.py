@@ -1,4 +1,4 @@
-"""The instance of a web application: its address, its registration, and its departure before it stops."""
+"""The instance of an application: its address, its registration, and its departure before it stops."""
 
 import errno
 import ipaddress

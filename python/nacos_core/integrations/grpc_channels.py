@@ -1,0 +1,174 @@
+"""What the blocking and the asynchronous channel to a service share: a channel for each instance, and the retries."""
+
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, Final
+
+import grpc
+
+from nacos_core.client import Client
+from nacos_core.client.blocking import BlockingClient
+from nacos_core.client.choice import EMPTY, Address
+from nacos_core.common.addresses import join_address
+from nacos_core.errors import SettingsError
+from nacos_core.integrations import balancing
+from nacos_core.integrations.balancing import Balancer, Call, Failure
+from nacos_core.integrations.targets import SECURE_KEY
+from nacos_core.system.clock import monotonic_seconds
+
+CONNECT_SECONDS: Final = 3.0
+_OPTIONS: Final = {"grpc.enable_http_proxy": 0, "grpc.max_reconnect_backoff_ms": 1000}
+"""By default, gRPC would try an instance that has restarted only after up to two minutes."""
+_FAILURES: Final = {grpc.StatusCode.UNAVAILABLE: Failure.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED: Failure.SLOW}
+_NOT_CONNECTED: Final = "failed to connect to all addresses"
+
+type Place = tuple[Address, bool]
+"""An instance, and whether it is called with TLS."""
+
+
+class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError):
+    """A service has no usable instance, or its instances are not known. Its code is ``UNAVAILABLE``."""
+
+    def __init__(self, text: str) -> None:
+        grpc.aio.AioRpcError.__init__(self, grpc.StatusCode.UNAVAILABLE, grpc.aio.Metadata(), grpc.aio.Metadata(), text)
+        self.args = (text,)
+
+    def __str__(self) -> str:
+        return str(self.args[0])
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), self.args
+
+
+class Channels(Balancer):
+    """The channels to the instances of one service. That of a departed instance closes after its last call."""
+
+    _error_type = NoInstance
+
+    def __init__(
+        self,
+        library: Any,
+        close: Callable[[Any], object],
+        client: BlockingClient | Client,
+        service: str,
+        repeatable: Collection[str],
+        credentials: grpc.ChannelCredentials | None,
+        options: Sequence[tuple[str, Any]],
+        **choice: Any,
+    ) -> None:
+        super().__init__(client, **choice)
+        self._service = self._name(service)
+        self._library, self._close, self._credentials = library, close, credentials
+        self._repeatable = frozenset([repeatable] if isinstance(repeatable, str) else repeatable)
+        self._options: Mapping[str, Any] = _OPTIONS | dict(options)
+        self._open: dict[Place, Any] = {}
+        self._busy = Counter[Place]()
+        self._pool = EMPTY
+        self._is_closed = False
+
+    def prepare(self, method: str, *, can_resend: bool) -> Call:
+        """Return a call of a method, which has no instance yet."""
+        self._notice_fork(self._forget)
+        is_repeatable = can_resend and not self._repeatable.isdisjoint((method, method.rpartition("/")[2]))
+        return Call(self, self._service, method, is_repeatable)
+
+    def borrow(self, call: Call) -> Attempt:
+        """Return an attempt at the chosen instance. Its channel stays open until the attempt ends."""
+        is_secure = self._credentials is not None or call.instance.metadata.get(SECURE_KEY, "").lower() == "true"
+        place = call.address, is_secure
+        with self._lock:
+            if self._is_closed:
+                raise SettingsError(f"the channel to service {self._service.name} is closed")
+            if place not in self._open:
+                self._open[place] = self._open_channel(*place)
+            self._busy[place] += 1
+            channel, unused = self._open[place], []
+            if call._pool is not self._pool:
+                self._pool, unused = call._pool, self._take_unused(list(self._open), call._pool.addresses)
+        for each in unused:
+            self._close(each)
+        return Attempt(self, call, place, channel)
+
+    def give_back(self, place: Place) -> None:
+        """End an attempt."""
+        with self._lock:
+            self._busy[place] -= 1
+            unused = self._take_unused([place], self._pool.addresses)
+        for each in unused:
+            self._close(each)
+
+    def take_all(self) -> list[Any]:
+        """Refuse further calls, and return the channels that must be closed."""
+        with self._lock:
+            self._is_closed, channels, self._open = True, list(self._open.values()), {}
+        return channels
+
+    def _take_unused(self, places: list[Place], listed: Collection[Address]) -> list[Any]:
+        unused = [each for each in places if each[0] not in listed and not self._busy[each] and each in self._open]
+        for each in unused:
+            del self._busy[each]
+        return [self._open.pop(each) for each in unused]
+
+    def _open_channel(self, address: Address, is_secure: bool) -> Any:
+        target, options = f"dns:///{join_address(*address)}", list(self._options.items())
+        if is_secure:
+            return self._library.secure_channel(target, self._credentials or grpc.ssl_channel_credentials(), options)
+        return self._library.insecure_channel(target, options)
+
+    def _forget(self) -> None:
+        self._open, self._busy = {}, Counter()
+
+
+class Attempt:
+    """One attempt of a call, on the channel of an instance."""
+
+    def __init__(self, channels: Channels, call: Call, place: Place, channel: Any) -> None:
+        self._channels, self._call, self._place, self.channel = channels, call, place, channel
+        self._is_last = self._has_ended = False
+
+    def retry_unconnected(self) -> bool:
+        """Note that there is no connection. If False, send the call anyway, so that gRPC reports the error or waits."""
+        self._is_last = not self._call.retry_after(Failure.NOT_SENT)
+        if not self._is_last:
+            self.end()
+        return not self._is_last
+
+    def retry_after(self, code: grpc.StatusCode, unconnected_details: str | None = None) -> bool:
+        """Note the status. Return whether to send the call again.
+
+        Args:
+            unconnected_details: the text of the status, if the channel has lost its connection. Otherwise the instance
+                may only have passed on the error of another service, after it has done a part of its work.
+        """
+        self.end()
+        if (failure := _FAILURES.get(code)) is None:
+            if code is not grpc.StatusCode.CANCELLED:
+                self._call.succeed()
+            return False
+        if failure is Failure.UNAVAILABLE and (unconnected_details or "").startswith(_NOT_CONNECTED):
+            failure = Failure.NOT_SENT
+        return not self._is_last and self._call.retry_after(failure)
+
+    def end(self) -> None:
+        """Give the channel back, once."""
+        if not self._has_ended:
+            self._has_ended = True
+            self._channels.give_back(self._place)
+
+
+class Deadline:
+    """The timeout of a call, which all its attempts share."""
+
+    def __init__(self, timeout_seconds: float | None) -> None:
+        self._end = None if timeout_seconds is None else monotonic_seconds() + timeout_seconds
+
+    @property
+    def rest_seconds(self) -> float | None:
+        """Return the time that is left; None if there is no limit."""
+        return None if self._end is None else max(0.0, self._end - monotonic_seconds())
+
+    @property
+    def connect_seconds(self) -> float:
+        """Return the time for one connection. Half of the rest is left for another instance."""
+        rest_seconds = self.rest_seconds
+        return CONNECT_SECONDS if rest_seconds is None else min(CONNECT_SECONDS, rest_seconds / 2)
