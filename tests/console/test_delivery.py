@@ -96,3 +96,18 @@ def test_only_applied_version_is_green(node: NodeProcess, open_view: OpenView) -
         alert = "pool: <b>expected int</b> · 10.8.0.1, 10.8.0.2 (does not listen)"
         expect(page.get_by_role("alert")).to_contain_text(alert)
         assert accessibility_errors(page) == []
+
+
+def test_warning_of_a_client_is_shown(node: NodeProcess, open_view: OpenView) -> None:
+    name, warning = f"{phrases.unique('warned')}.yaml", "ignoring prot; did you mean port?"
+    publish(node, "public", name, "prot: 1", groupName=phrases.GROUP)
+    with GrpcConnection(node.grpc_port) as client:
+        client.set_up()
+        client.call("ConfigBatchListenRequest", phrases.listen((name, md5("prot: 1"))))
+        report = {"dataId": name, "group": phrases.GROUP, "md5": md5("prot: 1"), "outcome": "applied"}
+        client.call("ConfigReportRequest", {"reports": [report | {"warning": warning}]})
+        page = open_view(f"delivery?name={name}")
+        expect(page.get_by_text("1 with a warning")).to_be_visible(timeout=REFRESHED_MS)
+        page.get_by_role("link", name=name).click()
+        expect(page.get_by_role("status").filter(has_text="with a warning")).to_contain_text(warning)
+        assert accessibility_errors(page) == []

@@ -85,7 +85,7 @@ CASES = [
             (
                 '[{"clientIp":"ip","md5":"a","currentMd5":"b","isSelected":true,"clientId":null,"clientPort":null,'
                 '"appName":null,"version":null,"grayName":null,"isBehind":false,"behindSince":null,"state":"received",'
-                '"reason":""}]',
+                '"reason":"","warning":"","isReporting":false}]',  # members of 0.7.0 ignore and omit the last two
             )
         ],
     ),
@@ -109,6 +109,13 @@ CASES = [
         ("clients", "config-report-counts", "n"),
         [receivers.ReportCount(*KEY, applied_count="2", uncounted="[]")],
         [(*KEY, "2", "[]")],
+    ),
+    (
+        receivers.WARNING_COUNTS,
+        "n",
+        ("clients", "config-warning-counts", "n"),
+        [receivers.WarningCount(*KEY, clients_count="2", first_warning="w")],
+        [(*KEY, "2", "w")],
     ),
     (
         receivers.UNREPORTED,

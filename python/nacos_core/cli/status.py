@@ -14,7 +14,7 @@ from nacos_core.common.names import DEFAULT_GROUP
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
     from nacos_core.cli.shared.printer import Printer
-    from nacos_core.results.config import StaleClient
+    from nacos_core.results.config import DeliverySummary, StaleClient
     from nacos_core.results.naming import TroubledService, UncheckedInstance
 
 _SHOWN_COUNT: Final = 20
@@ -50,11 +50,25 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
             for it in found.rejections
         ]
         out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
+    _print_warnings(out, found.warnings)
     for title, changes in {"Open changes": found.open_changes, "Latest changes": found.latest_changes}.items():
         if changes:
             out.heading(title)
             out.table(HEADS, map(build_row, changes))
     return DONE if found.is_well else REFUSED
+
+
+def _print_warnings(out: Printer, configs: list[DeliverySummary]) -> None:
+    if not configs:
+        return
+    out.heading("Configurations that are applied with a warning", "yellow")
+    rows = [
+        (_name(it.group, it.data_id), it.namespace, count_of(it.warned_count, "client"), it.warning)
+        for it in configs[:_SHOWN_COUNT]
+    ]
+    out.table(("CONFIGURATION", "NAMESPACE", "FROM", "WARNING"), rows)
+    if len(configs) > _SHOWN_COUNT:
+        out.text(f"and {len(configs) - _SHOWN_COUNT} more, which --json lists")
 
 
 def _print_stale(out: Printer, clients: list[StaleClient]) -> None:

@@ -245,6 +245,7 @@ class BlockingConfigClient(_Part[Configurations]):
     stored = blocking(Configurations.stored)
     schema = blocking(Configurations.schema)
     delivery = blocking(Configurations.delivery)
+    await_verdicts = blocking(Configurations.await_verdicts)
     history = blocking_items(Configurations.history)
     event = blocking(Configurations.event)
     diff = blocking(Configurations.diff)

@@ -12,7 +12,7 @@ from nacos_core import limits
 from nacos_core.client.errors import ClientError
 from nacos_core.client.session import Connected, GrpcResponse, Session
 from nacos_core.common.back_off import lengthen
-from nacos_core.domain.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY
+from nacos_core.domain.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY, REASON_CHARACTERS_MAX
 
 if TYPE_CHECKING:
     from nacos_core.domain.naming.file_states import FileState
@@ -35,6 +35,8 @@ class Verdict(NamedTuple):
     """Empty: the configuration does not exist."""
     rejection: str | None = None
     """The reason, without any value; None if the version is applied."""
+    warning: str = ""
+    """About an applied version, without any value."""
 
 
 class Reporter:
@@ -148,4 +150,7 @@ class Reporter:
         md5 = verdicts[-1].md5
         reasons = [each.rejection for each in verdicts if each.md5 == md5 and each.rejection is not None]
         outcome = {"outcome": "rejected", "reason": reasons[0]} if reasons else {"outcome": "applied"}
+        warnings = dict.fromkeys(each.warning for each in verdicts if each.md5 == md5 and each.warning)
+        if warnings and not reasons:  # the server marks the cut, and one before 0.8.0 ignores this field
+            outcome["warning"] = "; ".join(warnings)[: REASON_CHARACTERS_MAX + 1]
         return {"group": key[0], "dataId": key[1], "md5": md5} | outcome

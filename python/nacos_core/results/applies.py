@@ -160,6 +160,7 @@ class Plan(msgspec.Struct, rename="camel"):
     """The fate of the open changes and gray releases that the apply meets, except the applies that it replaces."""
     objections: list[Objection] = []
     """With any, the apply needs a confirmation."""
+    unchanged: list[ConfigName] = []
 
     @property
     def has_changes(self) -> bool:

@@ -120,6 +120,10 @@ class ListeningClient(msgspec.Struct, rename="camel"):
     """`received`: it has the version that it should have, and has not reported whether it uses that version."""
     reason: str = ""
     """Why the client has rejected the version."""
+    warning: str = ""
+    """What the client finds doubtful in the version that it has applied, such as a key that it ignores."""
+    is_reporting: bool = False
+    """It has reported on this or an earlier version, so its verdict can be awaited."""
 
     replaced_at = OptionalTime("behind_since")
 
@@ -185,6 +189,23 @@ class Delivery(msgspec.Struct, rename="camel"):
     other_rejections: list[OtherRejection]
     not_listening: list[StaleClient] = []
     """Clients of the namespace that have reconnected without listening. They may have an old version."""
+
+    @property
+    def formal_clients(self) -> list[ListeningClient]:
+        """The listeners that get no gray release."""
+        return [each for each in self.clients if each.gray_name is None]
+
+    @property
+    def rejections(self) -> list[ListeningClient | OtherRejection]:
+        """The clients that have rejected the formal version."""
+        others = [each for each in self.other_rejections if each.gray_name is None]
+        return [*(each for each in self.formal_clients if each.state == "rejected"), *others]
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether each listener has given its verdict on the formal version, or has it and never gives one."""
+        states = {each.state for each in self.formal_clients if each.is_reporting or each.state == "behind"}
+        return not self.silent_member_count and states.isdisjoint({"behind", "received"})
 
 
 class AttachedSchema(msgspec.Struct, rename="camel"):
@@ -280,6 +301,10 @@ class DeliverySummary(msgspec.Struct, rename="camel"):
     """Listeners that have reported that they use their version."""
     rejected_count: int = 0
     """Clients that have rejected a current version, including those that do not listen."""
+    warned_count: int = 0
+    """Clients that have applied their version with a warning."""
+    warning: str = ""
+    """That of one of them."""
 
     changed_at = OptionalTime("modify_time")
 

@@ -27,6 +27,8 @@ class Overview(msgspec.Struct, rename="camel"):
     """Applications that lack current contents or lists."""
     unchecked_instances: list[UncheckedInstance] = []
     """Persistent instances whose health nobody checks."""
+    warnings: list[DeliverySummary] = []
+    """Configurations that clients have applied with a warning. That is no trouble."""
 
     @property
     def is_well(self) -> bool:

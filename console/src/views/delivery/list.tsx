@@ -83,6 +83,11 @@ function State({ row, isComplete }: { row: Summary; isComplete: boolean }) {
     row.rejectedCount > 0 && <span class="tag bad">{t("rejectedCount", { count: row.rejectedCount })}</span>,
     !row.exists && <span class="tag bad">{t("missing")}</span>,
     row.exists && row.behindCount > 0 && <span class="tag warn">{t("behindCount", { count: row.behindCount })}</span>,
+    row.warnedCount > 0 && (
+      <span class="tag warn" title={row.warning}>
+        {t("warnedCount", { count: row.warnedCount })}
+      </span>
+    ),
     row.grayCount > 0 && <span class="tag warn">{t("withGray")}</span>,
   ].filter(Boolean);
   if (problems.length) return <>{problems.flatMap((each) => [each, " "])}</>;

@@ -10,7 +10,7 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
 import { readsAll } from "../../session";
-import { Rejections } from "./rejections";
+import { Rejections, Warnings } from "./rejections";
 import { SilentMembers } from "./silent";
 import { t } from "./texts";
 
@@ -40,6 +40,7 @@ export default function Receivers() {
       <ConfigTabs group={key.groupName} name={key.dataId} current="receivers" />
       <SilentMembers count={delivery.data?.silentMemberCount ?? 0} />
       {delivery.data && <Rejections delivery={delivery.data} />}
+      {delivery.data && <Warnings delivery={delivery.data} />}
       <Show of={delivery}>
         {({ clients, versions, exists }) =>
           clients.length ? (
@@ -180,9 +181,9 @@ function place(row: Receiver, column: string): string | number {
 /** Say whether a client has the version that it should have, and what it has done with it. */
 function ReceiverState({ client }: { client: Receiver }) {
   if (client.state !== "behind") {
-    const kind = { rejected: "bad", received: "", applied: "good" }[client.state];
+    const kind = { rejected: "bad", received: "", applied: client.warning ? "warn" : "good" }[client.state];
     return (
-      <span class={`tag ${kind}`} title={client.reason}>
+      <span class={`tag ${kind}`} title={client.reason || client.warning}>
         {t(client.state)}
         {client.grayName && ` · ${t("grayRelease", { name: client.grayName })}`}
       </span>

@@ -36,7 +36,7 @@ export const t = textsOf({
   old: ["Old version", "旧版本"],
   notListening: ["does not listen", "未在监听"],
   oneClient: ["1 client", "1 个客户端"],
-  onlyBehind: ["With rejections, or clients that are behind", "有拒绝或落后的客户端"],
+  onlyBehind: ["With rejections, warnings, or clients that are behind", "有拒绝、警告或落后的客户端"],
   onlyBehindClients: ["Clients that are behind", "落后的客户端"],
   onlyRejected: ["Clients that have rejected it", "已拒绝的客户端"],
   poll: ["HTTP", "HTTP 轮询"],
@@ -62,5 +62,10 @@ export const t = textsOf({
   title: ["Delivery", "推送状态"],
   version: ["Has version", "持有版本"],
   versions: ["Versions at the clients", "客户端持有的版本"],
+  warnedCount: ["{count} with a warning", "{count} 个有警告"],
+  warnedText: [
+    "{count} {client has|clients have} applied the current version with a warning:",
+    "{count} 个客户端应用了当前版本，但有警告：",
+  ],
   withGray: ["Gray release", "灰度发布"],
 });

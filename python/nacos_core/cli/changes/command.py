@@ -1,6 +1,5 @@
 """``nacos-core changes``: what has changed, who did it, why, and who has it (docs/reference/changes.md)."""
 
-from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
@@ -160,7 +159,7 @@ def _confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -
 def wait(out: Printer, client: BlockingClient, id: str) -> int:
     """Follow a change through its review, time and steps."""
     out.is_stream = True
-    return Reporter(out).follow(id, partial(client.changes.wait, id))
+    return Reporter(out).follow(client, id)
 
 
 @main.command("pause")
@@ -177,7 +176,7 @@ def resume(out: Printer, client: BlockingClient, id: str, wait: bool) -> int:
     """Resume paused steps, or allow the next step if it waits for a person."""
     out.is_stream, report = wait, Reporter(out)
     report(client.changes.resume(id))
-    return report.follow(id, partial(client.changes.wait, id)) if wait else DONE
+    return report.follow(client, id) if wait else DONE
 
 
 review.add_decisions(main, _of_one)

@@ -1,13 +1,14 @@
 """Prints how far a change is, and with ``--wait`` follows it through its review, its time and its steps."""
 
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 import nacos_core
 from nacos_core.cli.changes.meetings import report_meetings
+from nacos_core.cli.changes.verdicts import judge_verdicts
 from nacos_core.cli.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, Finished
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
+from nacos_core.common.names import Key
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -21,19 +22,27 @@ if TYPE_CHECKING:
 _RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 
 
-def settle[Details](out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
-    """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
+def settle[Details](
+    out: Printer, client: BlockingClient, change: Change[Details], *, keys: Sequence[Key] = ()
+) -> Details:
+    """Return the details of a write that has ended. Any other one is printed or followed, and ends the command.
+
+    Args:
+        keys: the configurations that ``--wait`` asks for if nothing has changed: a repeated job must fail again.
+    """
     if change.request_id is None:  # the note of a request names them
         report_meetings(out, client, change)
     if change.request_id is not None:
         report_submitted(out, change)
     elif change.state == "unchanged" and change.details is None:  # such as steps that would release nothing
         out.result(describe_outcome(change), "Nothing was changed: all is as this change would leave it.")
+        await_verdicts(out, client, change, keys)
         raise Finished(DONE)
     elif change.state != "running":
+        await_verdicts(out, client, change, keys)
         return cast("Details", change.details)
     if out.is_stream:
-        raise Finished(Reporter(out).follow(change.id, partial(client.changes.wait, change)))
+        raise Finished(Reporter(out).follow(client, change))
     if change.state == "running":
         try:
             Reporter(out)(client.changes.status(change.id))
@@ -43,6 +52,12 @@ def settle[Details](out: Printer, client: BlockingClient, change: Change[Details
         ):  # it has begun, and a pipeline must not take it for failed
             out.result({"changeId": change.id}, f"{change.id}: running")
     raise Finished(DONE)
+
+
+def await_verdicts(out: Printer, client: BlockingClient, change: Change[object], keys: Sequence[Key]) -> None:
+    """With ``--wait``, end the command unless the applications accept a write that has ended."""
+    if out.is_stream and (code := judge_verdicts(out, client, change.id, None if change.state == "done" else keys)):
+        raise Finished(code)
 
 
 def report_change(out: Printer, change: Change[object], fields: dict[str, object], text: str) -> None:
@@ -87,16 +102,19 @@ class Reporter:
         self._out, self._shown = out, ""
         self._id, self._state = "", ""
 
-    def follow(self, id: str, wait: Callable[..., object]) -> int:
-        """Let ``wait`` report its ``progress`` here, and return the exit code. The last line has the reason."""
+    def follow(self, client: BlockingClient, change: str | Change[object]) -> int:
+        """Print the progress of a change, and return the exit code. The last line has the reason."""
+        id = change if isinstance(change, str) else change.id
         try:
             with self._out.noting_interrupt(lambda: _describe_unwatched(self._id or id, self._state)):
-                wait(progress=self)
+                client.changes.wait(change, progress=self)
         except nacos_core.ChangeFailed:
             return NOT_AS_PLANNED
         except nacos_core.NeedsPerson:
             return NEEDS_PERSON
-        return DONE
+        if self._state == "finished":  # its steps have judged the clients
+            return DONE
+        return judge_verdicts(self._out, client, self._id or id)
 
     def __call__(self, status: Status) -> None:
         """Print a status."""

@@ -97,7 +97,7 @@ def publish(
     content = take_content(out, data_id, version, terms)
     version["schema"] = "" if no_schema else schema and read_schema(schema)
     change = client.config.set(data_id, content, group=group, **version, **terms)
-    md5 = settle(out, client, change)
+    md5 = settle(out, client, change, keys=[(client.namespace, group, data_id)])
     name = f"{data_id} of group {group}"
     done, unchanged = f"published {name}, md5 {md5}", f"{name} is unchanged, md5 {md5}"
     report_write(out, change, {"md5": md5}, piped=md5, done=done, unchanged=unchanged)

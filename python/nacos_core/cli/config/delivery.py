@@ -38,7 +38,9 @@ def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
     out.result(out.merge(found, clients=clients, existsIn=places, waitingElsewhere=waiting))
     if rows:
         out.table(("CLIENT", "APPLICATION", "VERSION", "STATE", "REASON"), rows)
-        out.text(", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state]))
+        warned_count = sum(bool(each.warning) for each in found.clients)
+        summary = ", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state])
+        out.text(summary + (f" ({warned_count} with a warning)" if warned_count else ""))
     asked = Place(client.namespace, group)
     if not found.exists:
         elsewhere = f"it exists in {describe_places(places, asked)}" if places else ""
@@ -78,4 +80,11 @@ def _note_limits(out: Printer, found: Delivery, *, has_received: bool) -> None:
 
 def _row(each: ListeningClient | OtherRejection, suffix: str, state: str) -> tuple[str, ...]:
     version = (each.md5[:_MD5_CHARACTERS] or "none") + (f" (gray release {each.gray_name})" if each.gray_name else "")
-    return each.client_ip + suffix, each.application or "", version, state, each.reason
+    warning = getattr(each, "warning", "")
+    return (
+        each.client_ip + suffix,
+        each.application or "",
+        version,
+        state,
+        f"warning: {warning}" if warning else each.reason,
+    )

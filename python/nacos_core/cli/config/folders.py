@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Unpack
 
 import click
 
-from nacos_core.cli.changes.following import describe_applied, settle
+from nacos_core.cli.changes.following import await_verdicts, describe_applied, settle
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, combine, command, flag, option
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED, judge_comparison
@@ -95,10 +95,11 @@ def apply(
     if change.request_id is None:
         id = applied.change_id if applied else change.id
         out.result(out.merge(plans[0], id=applied and applied.id, changeId=id or None, state=change.state))
-    if change.state == "unchanged":
-        return  # the plan has said so
-    if change.state == "done":
+    if change.state == "unchanged":  # the plan has said so
+        await_verdicts(out, client, change, [(it.namespace, it.group, it.data_id) for it in plans[0].unchanged])
+    elif change.state == "done":
         out.text(describe_applied(applied.change_id) if applied else "Applied one by one.")
+        await_verdicts(out, client, change, ())
     elif change.request_id is not None or out.is_stream or not out.is_json:
         settle(out, client, change)
 

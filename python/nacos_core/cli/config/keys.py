@@ -120,7 +120,7 @@ def set_keys(
     change = client.keys.set(data_id, values, spelling=choice.pop("spelling") or "auto", **choice, **terms)
     typed = {key for key, word in zip(words[::2], words[1::2], strict=False) if word != "-"}
     private = [key for key in values if key not in typed]
-    _report(out, client, data_id, change, [*values, *choice["remove"]], private)
+    _report(out, client, choice["group"], data_id, change, [*values, *choice["remove"]], private)
 
 
 @main.command("remove")
@@ -131,7 +131,7 @@ def remove(
     out: Printer, client: BlockingClient, data_id: str, keys: Sequence[str], terms: Terms, **choice: Any
 ) -> None:
     """Remove keys, as one change."""
-    _report(out, client, data_id, client.keys.remove(data_id, keys, **choice, **terms), keys)
+    _report(out, client, choice["group"], data_id, client.keys.remove(data_id, keys, **choice, **terms), keys)
 
 
 @main.command("add-item", has_secrets=True)
@@ -148,7 +148,7 @@ def add_item(
 ) -> None:
     """Add items to a list. The other items and their comments stay."""
     choice["spelling"] = choice["spelling"] or "auto"
-    _report(out, client, data_id, client.keys.add_item(data_id, key, *items, **choice, **terms), [key])
+    _report(out, client, choice["group"], data_id, client.keys.add_item(data_id, key, *items, **choice, **terms), [key])
 
 
 @main.command("remove-item", has_secrets=True)
@@ -163,7 +163,9 @@ def remove_item(
 ) -> None:
     """Remove items from a list. The other items and their comments stay."""
     choice["spelling"] = choice["spelling"] or "auto"
-    _report(out, client, data_id, client.keys.remove_item(data_id, key, *items, **choice, **terms), [key])
+    _report(
+        out, client, choice["group"], data_id, client.keys.remove_item(data_id, key, *items, **choice, **terms), [key]
+    )
 
 
 @main.command("history")
@@ -189,13 +191,14 @@ def history(out: Printer, client: BlockingClient, data_id: str, key: str, group:
 def _report(
     out: Printer,
     client: BlockingClient,
+    group: str,
     data_id: str,
     change: Change[KeysChanged],
     keys: Sequence[str],
     private: Sequence[str] = (),
 ) -> None:
     """Print the result. The values of the keys in ``private`` came from stdin or a file, and must not reach a log."""
-    done = settle(out, client, change)
+    done = settle(out, client, change, keys=[(client.namespace, group, data_id)])
     if private:
         done = _withhold(out, done, {*keys} - {*private}, private)
     out.patch(done.difference.split("\n")[:-1])

@@ -21,8 +21,10 @@ MEANINGS: Final = {
     UNKNOWN: "the request was sent, but its outcome is unknown; the answer lacks the part of a member; "
     "`naming drain` is not confirmed; `--exit-code` has compared data that no leader has confirmed",
     NOT_AS_PLANNED: "`config plan --exit-code` has found differences; `value extract` has left passwords in contents; "
-    "a change that the command waited for was taken back, aborted, rejected or withdrawn",
-    NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, is a draft or is outdated",
+    "a change that the command waited for was taken back, aborted, withdrawn, "
+    "or rejected by a reviewer or an application",
+    NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, lacks verdicts, "
+    "is a draft or is outdated",
     INTERRUPTED: "interrupted",
 }
 

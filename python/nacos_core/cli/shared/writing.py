@@ -39,7 +39,10 @@ _FORCE_HELP: Final = "confirm the objections to this write (docs/reference/objec
 force_option: Final = flag("--force", help=_FORCE_HELP)
 consent_option: Final = combine(force_option, quiet_option)
 """For a command whose only questions are objections."""
-wait_option: Final = flag("--wait", help="follow the change through its review, time and steps")
+wait_option: Final = flag(
+    "--wait",
+    help="follow the change through its review, time and steps, until the applications have applied or rejected it",
+)
 
 
 def reviewed(handler: Handler) -> Handler:
@@ -53,8 +56,10 @@ def reviewed(handler: Handler) -> Handler:
         if "steps" in options:
             terms["steps"] = _take_steps(options)
             out.is_stream = options.pop("wait")
-            if out.is_stream and all(terms[name] is None for name in ("steps", "review", "at", "request")):
-                raise click.UsageError("--wait follows a change that takes time: add --steps, --review or --at")
+            if out.is_stream and options.get("one_by_one"):
+                raise click.UsageError("--wait follows one change: omit --one-by-one or --wait")
+            if out.is_stream and options.get("dry_run"):
+                raise click.UsageError("--dry-run changes nothing to wait for: omit --dry-run or --wait")
         return handler(out, terms=terms, **options)
 
     add = partial(option, section="review and time (docs/reference/review.md)")

@@ -200,7 +200,9 @@ main.add_command(extract)
 def _report(
     out: Printer, client: BlockingClient, name: str, change: Change[ChangedValue], *, fills_in: bool = False
 ) -> None:
-    done, name, is_done = settle(out, client, change), f"{client.namespace}/{name}", change.state == "done"
+    users = client.values.get(name).users if out.is_stream and fills_in and change.state == "unchanged" else []
+    keys = [each.key for each in users if not each.release]
+    done, name, is_done = settle(out, client, change, keys=keys), f"{client.namespace}/{name}", change.state == "done"
     if change.state == "unchanged":
         out.result(done, f"{name} is unchanged.")
         return

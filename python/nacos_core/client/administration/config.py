@@ -1,7 +1,7 @@
 """``client.config``: the methods for operators, beside those for applications."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from copy import copy
 from functools import partial
 from pathlib import Path
@@ -22,7 +22,7 @@ from nacos_core.client.administration.terms import (
 )
 from nacos_core.client.config import ConfigClient
 from nacos_core.common.items import Items, Page, one_page
-from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.tags import join_tags
 from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
 
@@ -89,6 +89,16 @@ class Configurations(ConfigClient):
     async def delivery(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Delivery:
         """Return which clients have received, applied or rejected a configuration."""
         return await self._one(data_id, group).read_delivery()
+
+    async def await_verdicts(self, keys: Iterable[Key], *, timeout_seconds: float = 60.0) -> dict[Key, Delivery]:
+        """Return the deliveries once each ``is_settled``, one has ``rejections``, or the time is over.
+
+        Args:
+            keys: namespace, group and data id of each configuration.
+        """
+        from nacos_core.client.administration.verdicts import await_verdicts
+
+        return await await_verdicts(self._session.remote, keys, timeout_seconds)
 
     def history(self, data_id: str, *, group: str = DEFAULT_GROUP, page_size: int = 100) -> Items[ListedEvent]:
         """Iterate over the events of a configuration, newest first."""

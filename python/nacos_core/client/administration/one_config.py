@@ -275,14 +275,17 @@ def _list_references(version: dict[str, Any]) -> set[str]:
     return set(list_references(version["content"] if version["attributes"].get("values") else ""))
 
 
-async def read_stored(remote: Remote, data_id: str, group: str) -> StoredConfig | None:
+async def read_stored(remote: Remote, data_id: str, group: str, namespace: str = "") -> StoredConfig | None:
     """Return the stored content, which may be a template, with its attributes."""
+    namespace = namespace or remote.namespace
     try:
-        found = await remote.admin.request("GET", _CONFIG, remote.name_config(data_id, group))
+        found = await remote.admin.request(
+            "GET", _CONFIG, remote.name_config(data_id, group) | {"namespaceId": namespace}
+        )
     except NotFound as error:
         if error.code != 404:
             return None
-        tenant = "" if remote.namespace == DEFAULT_NAMESPACE else remote.namespace
+        tenant = "" if namespace == DEFAULT_NAMESPACE else namespace
         query = {"tenant": tenant, "group": group, "dataId": data_id, "show": "all"}
         found = await remote.send("GET", "/nacos/v1/cs/configs", **query)
     return decode(found | {"values": "values" in found}, StoredConfig) if found else None

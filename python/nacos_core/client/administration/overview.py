@@ -72,6 +72,7 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
     for member in found.unchecked_members:
         overview.unknown.append(f"stale applications: {member} has too many to name")
     overview.rejections = [each for each in found.items if each.rejected_count]
+    overview.warnings = [each for each in found.items if each.warned_count]
     if found.silent_member_count:
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")
     if len(overview.rejections) == len(found.items) < found.total_count:  # the rejected ones come first

@@ -51,6 +51,16 @@ class RejectedVersion(NamedTuple):
     """In JSON."""
 
 
+class WarningCount(NamedTuple):
+    """The listeners at one member that have applied the current version of a configuration with a warning."""
+
+    namespace: str
+    group: str
+    data_id: str
+    clients_count: str
+    first_warning: str
+
+
 REPORTS: Final = json_topic("config-reports", KEY_TYPE, list[ClientReport], is_own_early=True)
 REPORT_COUNTS: Final = Topic(OneWord("clients", "config-report-counts"), Table(ReportCount), is_own_early=True)
 """Asks for a namespace, or for all with an empty text."""
@@ -58,7 +68,8 @@ UNREPORTED: Final = Topic(JsonQuestion("config-unreported", list[Key]), Table(Un
 REJECTED_VERSIONS: Final = Topic(
     NoWords("clients", "config-rejected-versions", ""), Table(RejectedVersion), is_own_early=True
 )
-"""``tasks/reports.py`` answers these four topics."""
+WARNING_COUNTS: Final = Topic(OneWord("clients", "config-warning-counts"), Table(WarningCount), is_own_early=True)
+"""``tasks/reports.py`` answers these five topics."""
 
 
 type ForEach = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]
@@ -99,6 +110,8 @@ def join_reports(clients: Sequence[ListeningClient], reports: Iterable[ClientRep
         client.state = "behind" if client.is_behind else "received"
     for report in keep_latest(reports):
         listener = connected.get(report.client)
+        if listener is not None:
+            listener.is_reporting = True
         if not report.is_connection:
             by_address.append(report)
         elif listener is not None and listener.current_md5 == report.md5:
@@ -114,12 +127,20 @@ def join_reports(clients: Sequence[ListeningClient], reports: Iterable[ClientRep
             _note(candidates.pop(), report)
         else:
             rest.append(report)
+    earlier_counts = Counter(each.ip for each in rest if not each.is_connection)
+    for client in clients:
+        if not client.is_reporting and earlier_counts[client.client_ip]:
+            earlier_counts[client.client_ip] -= 1
+            client.is_reporting = True
     return [each for each in rest if each.outcome == "rejected"]
 
 
 def _note(client: ListeningClient, report: ClientReport) -> None:
-    if report.outcome == "rejected" or not client.is_behind:
-        client.state, client.reason = report.outcome, report.reason
+    client.is_reporting = True
+    if report.outcome == "rejected":
+        client.state, client.reason = "rejected", report.reason
+    elif not client.is_behind:
+        client.state, client.warning = "applied", report.reason
 
 
 class _Tally:

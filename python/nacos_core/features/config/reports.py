@@ -32,7 +32,7 @@ class ClientReport(msgspec.Struct, frozen=True, array_like=True, gc=False):
     reported_ms: int
     """Arrival by the clock of the log."""
     reason: str = ""
-    """One printable line, for rejections. The client chooses it."""
+    """One printable line of the client: why it has rejected the version, or its warning about an applied one."""
     application: str = ""
     is_connection: bool = False
     """It came over gRPC, so ``client`` is the id of a listener."""

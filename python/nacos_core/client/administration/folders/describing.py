@@ -27,6 +27,7 @@ def describe_plan(found: Plan, drift: Drift, opened: list[OpenChange], *, is_rev
         missing_secrets=[ValueName(*key) for key in found.values.missing_secrets],
         new_namespaces=found.new_namespaces,
         unchanged_count=len(found.unchanged),
+        unchanged=[ConfigName(*key) for key in sorted(found.unchanged)],
         only_on_server=[ConfigName(*key) for key in sorted((*found.unmanaged, *found.kept))],
         values_only_on_server=[ValueName(*key) for key in found.values.unmanaged],
         drift=drift.describe(),

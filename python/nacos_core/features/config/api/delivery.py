@@ -1,5 +1,6 @@
 """Delivery of configurations: which clients listen, which version each has, and what each has done with it."""
 
+from collections import defaultdict
 from typing import Final
 
 import trio
@@ -11,7 +12,14 @@ from nacos_core.domain.config.gray_terms import TAGV2, Terms, parse_tagv2
 from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
-from nacos_core.features.config.receivers import REPORTS, count_receivers, find_served, join_reports
+from nacos_core.features.config.receivers import (
+    REPORTS,
+    WARNING_COUNTS,
+    WarningCount,
+    count_receivers,
+    find_served,
+    join_reports,
+)
 from nacos_core.results.config import (
     Delivery,
     DeliverySummary,
@@ -160,7 +168,7 @@ class FindDeliveries(Parameters):
     namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
     name: str = text("dataId", "Part of the data id.", strip=True)
     group: str = text("groupName", "Part of the group.", strip=True)
-    is_behind: bool = flag("behind", "Only configurations with clients that are behind or have rejected a version.")
+    is_behind: bool = flag("behind", "Only configurations with clients that are behind, reject a version, or warn.")
     has_clients: bool = flag("staleClients", "Also name the clients that lack current contents or lists.")
 
 
@@ -175,16 +183,27 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     stale = _StaleClients()
     if asked.has_clients:  # first, because the count notifies them again, and an open push would change their cause
         await stale.collect(call, namespace)
-    found, silent_count = await count_receivers(namespace, context.cluster_query, context.background.for_each)
+    warnings: defaultdict[Key, list[WarningCount]] = defaultdict(list)
+
+    async def collect_warnings() -> None:
+        rows = (await context.cluster_query.ask_all(WARNING_COUNTS, namespace)).joined()
+        await context.background.for_each(rows, lambda row: warnings[row.namespace, row.group, row.data_id].append(row))
+
+    async with trio.open_nursery() as nursery:  # each question waits for silent members
+        nursery.start_soon(collect_warnings)
+        found, silent_count = await count_receivers(namespace, context.cluster_query, context.background.for_each)
     matches: list[DeliverySummary] = []
 
     def add(key: Key) -> None:
         counts = found[key]
         is_wanted = asked.group in key[1] and asked.name in key[2]
-        has_trouble = counts.behind_count or counts.rejected_count
+        has_trouble = counts.behind_count or counts.rejected_count or key in warnings
         if is_wanted and (has_trouble or not asked.is_behind) and may(context, call.request, "r", "config", key):
             summary = DeliverySummary(*key, False, 0, counts.count, counts.behind_count)
             summary.applied_count, summary.rejected_count = counts.applied_count, counts.rejected_count
+            for row in warnings.get(key, ()):
+                summary.warned_count += int(row.clients_count)
+                summary.warning = row.first_warning
             matches.append(summary)
 
     await context.background.for_each(found, add)
@@ -192,6 +211,7 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
         key=lambda each: (
             not each.rejected_count,
             not each.behind_count,
+            not each.warned_count,
             each.namespace,
             each.group,
             each.data_id,

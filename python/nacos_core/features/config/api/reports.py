@@ -35,6 +35,7 @@ class ReportVersion(Parameters):
     md5: str = text("md5", "MD5 of the content as the client got it; `none` if it does not exist.", required=ALWAYS)
     outcome: str = text("outcome", "`applied` or `rejected`.", required=ALWAYS)
     reason: str = text("reason", "Why it was rejected, without any value. It is cut after 200 characters.")
+    warning: str = text("warning", "What is doubtful in an applied version, without any value. It is cut likewise.")
     ip: str = text("ip", "Address with which the client listens (default: that of this request).")
     application: str = text("appName", "Name of the application.")
     name: str = text("clientName", "Tells processes at one address apart, such as a port or a process id.")
@@ -48,7 +49,7 @@ def report_version(call: Call, asked: ReportVersion) -> bool:
     """
     ip, application = _shorten(asked.ip or call.request.client_ip), _shorten(asked.application)
     outcome, md5 = _read_outcome(asked.outcome), _read_md5(asked.md5)
-    reason = asked.reason if outcome == "rejected" else ""
+    reason = asked.reason if outcome == "rejected" else asked.warning
     reason = ReasonFilter(call.context, call.request, asked.key[0]).hide(asked.key, md5, reason)
     report = ClientReport(
         f"{ip} {application} {_shorten(asked.name)}",
@@ -69,6 +70,7 @@ class ReportedVersion(msgspec.Struct, rename="camel", gc=False):
     md5: str = ""
     outcome: str = ""
     reason: str = ""
+    warning: str = ""
 
 
 class ReportedVersions(GrpcParameters):
@@ -94,7 +96,7 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
     for each in asked.reports:
         key, outcome = (namespace_of(asked.tenant), each.group, each.data_id), _read_outcome(each.outcome)
         check_key(*key)
-        md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else ""
+        md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else each.warning
         checked.append((key, ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name)))
     permitted = [(key, report) for key, report in checked if passes(context, request, "r", "config", key)]
     if asked.file:

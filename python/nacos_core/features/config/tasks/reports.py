@@ -12,6 +12,7 @@ from nacos_core.features.config.receivers import (
     RejectedVersion,
     ReportCount,
     UnreportedListener,
+    WarningCount,
     find_served,
     join_reports,
     read_clients,
@@ -33,6 +34,7 @@ class ReportService:
         queries = host.context.cluster_query
         queries.answer(receivers.REPORTS, self._reports.find)
         queries.answer(receivers.REPORT_COUNTS, self._count)
+        queries.answer(receivers.WARNING_COUNTS, self._count_warnings)
         queries.answer(receivers.UNREPORTED, self._list_unreported)
         queries.answer(receivers.REJECTED_VERSIONS, self._list_rejected_versions)
 
@@ -74,6 +76,23 @@ class ReportService:
             rest = [each for each in reports if each.outcome == "rejected" or not each.is_connection]
             applied_count = sum(each.state == "applied" for each in self._find_listeners(key))
             rows.append(ReportCount(*key, str(applied_count), msgspec.json.encode(rest).decode()))
+
+        await self._context.background.for_each([key for key in self._reports.keys if namespace in ("", key[0])], add)
+        return rows
+
+    async def _count_warnings(self, namespace: str) -> list[WarningCount]:
+        """Return a row for each configuration whose present clients have warnings."""
+        rows: list[WarningCount] = []
+
+        def add(key: Key) -> None:
+            warned = [each for each in self._reports.find(key) if each.outcome == "applied" and each.reason]
+            if not warned:
+                return
+            served = find_served(self._context.hub.configs, key)
+            texts = [each.warning for each in self._find_listeners(key) if each.warning]
+            texts += [each.reason for each in warned if not each.is_connection and each.md5 in served]
+            if texts:
+                rows.append(WarningCount(*key, str(len(texts)), texts[0]))
 
         await self._context.background.for_each([key for key in self._reports.keys if namespace in ("", key[0])], add)
         return rows
