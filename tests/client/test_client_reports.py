@@ -91,6 +91,33 @@ def test_failed_callback_is_a_rejection_until_it_succeeds(server, client) -> Non
     wait_for(server, "applied")
 
 
+def test_misspelled_key_is_rejected_also_after_a_restart(server, tmp_path) -> None:
+    reason = "name has lost its value, and a similar key is new: is it misspelled or wrongly indented?"
+    server.config.publish(NAME, "pool: 1\nname: a")
+    with nacos_core.connect(server.address, cache=tmp_path) as client:
+        client.config.live(NAME, Pool)
+        server.config.publish(NAME, "pool: 2\nnmae: b")
+        wait_for(server, "rejected", reason)
+    with nacos_core.connect(server.address, cache=tmp_path) as client:
+        settings = client.config.live(NAME, Pool)
+        assert (settings.value, "the new nmae may be" in str(settings.error)) == (Pool(1, "a"), True)
+
+
+def test_warning_reaches_delivery_and_status_until_it_is_mended(server, client, capsys) -> None:
+    def run(*words: str) -> str:
+        assert cli.main([*words, "--server", server.address]) == 0
+        return capsys.readouterr().out
+
+    client.config.live(NAME, Pool)
+    warning = "ignoring nmae in app.yaml; did you mean name?"
+    printed = run("config", "set", NAME, "pool: 2\nnmae: s3cret", "--wait")
+    assert printed.startswith(f"app.yaml: 1 applied\n  warning: {warning}\n")
+    assert run("config", "delivery", NAME).endswith(f"applied  warning: {warning}\n1 applied (1 with a warning)\n")
+    assert f"1 client  {warning}" in run("status")
+    run("config", "set", NAME, "pool: 2\nname: a", "--wait")
+    assert "warning" not in run("status") + run("config", "delivery", NAME)
+
+
 def test_only_the_invalid_layer_is_rejected(server, client) -> None:
     server.config.publish("base.yaml", "name: a")
     errors: list[InvalidSettings] = []

@@ -136,6 +136,9 @@ def test_properties_have_escapes_indexes_and_keys(content, kind, expected, sprin
 )
 def test_earlier_meaning_stays_with_a_warning(name, content, kind, plain, of_spring, warning, caplog) -> None:
     assert read(name, content, kind, "pydantic") == plain
+    if not any(each in name + content for each in ("${", "spring.", ".properties")):  # nothing points to Spring
+        assert not caplog.text
+        assert read(name, content, kind, "pydantic", profiles=[]) == plain
     assert warning in caplog.text
     assert read(name, content, kind, "pydantic", spring=True) == of_spring
 
@@ -332,8 +335,9 @@ def test_number_stays_one_where_the_library_takes_it(kind, text, expected, libra
 
 def test_null_for_a_text_is_empty_with_a_warning(caplog) -> None:
     assert build({"a.yaml": "name:"}, Shop, spring=True) == Shop()
-    assert not caplog.text
     assert build({"a.yaml": "name:"}, Shop) == Shop()
+    assert not caplog.text
+    assert build({"a.yaml": "name:\nspring.application.name: shop"}, Shop) == Shop()
     assert 'taking the empty name in a.yaml as ""' in caplog.text
 
 

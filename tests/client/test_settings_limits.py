@@ -140,7 +140,8 @@ def test_content_sets_no_option_of_pydantic_settings(key, extra, spring, tmp_pat
     (tmp_path / "local_token").write_text("LOCAL_TOKEN=read")
     options = {key: str(tmp_path if key == "_secrets_dir" else tmp_path / "local_token")}
     assert build({"a.json": json.dumps(options)}, Settings, spring=spring).local_token == "default"
-    assert key.strip("[]") in caplog.text
+    is_kept = extra == "allow" and not spring and not key.startswith("_")  # as an extra field with that name
+    assert is_kept or key.strip("[]") in caplog.text
     assert "read" not in repr(build({"a.json": json.dumps({"parts": [options]})}, Outer, spring=spring))
 
 

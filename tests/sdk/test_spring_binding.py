@@ -54,6 +54,8 @@ def ask_spring(command_of: Callable[[ClientKind], list[str]], tmp_path: Path) ->
 
 def bind(case: Case, schema: type, section: str = "", spring: bool = True) -> Any:
     contents = {f"{number}.{each['type']}": each["content"] for number, each in enumerate(case["layers"])}
+    if not spring:  # only a sign of Spring causes warnings about it
+        contents["sign.yaml"] = "spring.application.name: shop"
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "environ", case["environment"])
         value = build(contents, schema, section=section, spring=spring)

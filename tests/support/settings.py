@@ -7,16 +7,21 @@ import msgspec
 import pydantic
 
 from nacos_core.client.building import Builder
-from nacos_core.client.model import Config, Refusal
+from nacos_core.client.model import Config, Layers, Refusal
 
 LIBRARIES = ("dataclass", "msgspec", "pydantic")
 
 
-def build(contents: dict[str, str], schema: Any, **options: Any) -> Any:
-    """Return the settings or the refusal. The contents are layers, by their data ids."""
+def to_layers(contents: dict[str, str]) -> Layers:
+    """Return the versions with these contents, by their data ids."""
     common = {"namespace": "public", "group": "G", "type": "text", "md5": "", "last_modified_ms": 0}
-    layers = tuple(Config(data_id=name, content=content, **common) for name, content in contents.items())
-    return Builder(list(contents), schema, **options).build(layers)
+    return tuple(Config(data_id=name, content=content, **common) for name, content in contents.items())
+
+
+def build(contents: dict[str, str], schema: Any, *, before: dict[str, str] | None = None, **options: Any) -> Any:
+    """Return the settings or the refusal. The contents are layers, by their data ids; ``before`` are those in use."""
+    built = Builder(list(contents), schema, **options).build(to_layers(contents), to_layers(before or {}))
+    return built if isinstance(built, Refusal) else built.value
 
 
 def refuse(contents: dict[str, str], schema: Any, **options: Any) -> str:

@@ -3,12 +3,14 @@
 import logging
 import os
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from nacos_core.client import documents, reasons
+from nacos_core.client.binding import edits
 from nacos_core.client.binding.binder import Binder, Entry, Remark
 from nacos_core.client.binding.budget import Budget
+from nacos_core.client.binding.model import Property, show_steps
 from nacos_core.client.binding.notes import ABOUT_SPRING, Note
 from nacos_core.client.binding.placeholders import Placeholders
 from nacos_core.client.binding.profiles import Profiles, has_import, is_directive
@@ -22,8 +24,6 @@ from nacos_core.errors import SettingsError
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
 _TOO_LARGE: Final = "it is too large for typed settings"
-_OF_PYTHON: Final = ("toml", "env")
-"""Formats that no Spring application shares, unless the program says so."""
 _HINTS: Final = {
     Note.PLACEHOLDER: "; {} has a placeholder, which needs spring=True",
     Note.UNRESOLVED: "; a placeholder of {} has no value and no default",
@@ -49,6 +49,25 @@ class _Warning(NamedTuple):
     place: str
     name: str
     suggestion: str = ""
+
+
+class _Binding(NamedTuple):
+    """The input for the class of the settings, and how it came about."""
+
+    document: object
+    remarks: list[Remark]
+    warnings: list[_Warning]
+    read: dict[str, list[Property]]
+    """By the names of the layers, like ``unread``."""
+    unread: dict[str, list[Property]]
+
+
+class Built[Value](NamedTuple):
+    """Valid settings."""
+
+    value: Value
+    warnings: dict[str, str]
+    """One line for the publisher of each layer that has any."""
 
 
 class Builder[Value]:
@@ -80,9 +99,12 @@ class Builder[Value]:
         is_list = isinstance(profiles, Collection) and all(isinstance(each, str) for each in profiles)
         if profiles is not None and not is_list:
             raise SettingsError(f"profiles must be a name, or a list of names, got {profiles!r}")
-        self._validate = make_validator(schema)
         declared = getattr(schema, "_settings_class", schema)  # of the source for pydantic-settings
-        self._shapes = Shapes(declared)
+        try:
+            self._shapes = Shapes(declared)
+        except (TypeError, NameError) as error:
+            raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
+        self._validate = make_validator(schema)
         self._variable_names = VariableNames(declared, self._shapes.root, section)
         self._schema, self._section, self._format = schema, section, format
         self._spring, self._profiles = spring, profiles
@@ -94,8 +116,42 @@ class Builder[Value]:
         """Programs that share a folder may judge the same configurations differently."""
         return f"{getattr(self._schema, '__qualname__', '')} {self._section}"
 
-    def build(self, layers: Layers) -> Value | Refusal:
-        """Return the settings, or why there are none. This may take long, and may run in any thread."""
+    def build(self, layers: Layers, good: Layers = ()) -> Built[Value] | Refusal:
+        """Return the settings, or why there are none. This may take long, and may run in any thread.
+
+        Args:
+            good: the versions that are in use, if there are any.
+        """
+        new = self._bind(layers)
+        if isinstance(new, Refusal):
+            return new
+        is_compared = good and good != layers and (len(layers) > 1 or any(new.unread.values()))
+        if is_compared and not isinstance(old := self._bind(good), Refusal):
+            if refusal := self._refuse_misspelling(old, new):
+                return refusal
+            new.warnings.extend(self._list_hidden(old, new))
+        value = self._create(new.document, ", ".join(self.names), new.remarks)
+        return value if isinstance(value, Refusal) else Built(value, self._warn(new.warnings))
+
+    def _refuse_misspelling(self, old: _Binding, new: _Binding) -> Refusal | None:
+        for layer, place in enumerate(self.names):
+            if found := edits.find_misspelled(old.read[place], old.unread[place], new.read[place], new.unread[place]):
+                lost, appeared = (show_steps(each.steps) for each in found)
+                problem = f"{lost} has lost its value, and the new {appeared} may be a misspelling of it"
+                steps = [each.name for each in found[0].steps]
+                reason = reasons.explain_loss(steps, {*self._shapes.declared_names, *self._section.split(".")})
+                return _refuse(place, problem, reason, layer)
+        return None
+
+    def _list_hidden(self, old: _Binding, new: _Binding) -> list[_Warning]:
+        return [
+            _Warning(Note.HIDDEN, place, show_steps(each.steps), later)
+            for layer, place in enumerate(self.names)
+            for later in self.names[layer + 1 :]
+            for each in edits.find_hidden(old.read[place], new.read[place], new.read[later])
+        ]
+
+    def _bind(self, layers: Layers) -> _Binding | Refusal:
         sources: list[_Source] = []
         budgets = [Budget() for _ in layers]
         for layer, config in enumerate(layers):
@@ -120,15 +176,28 @@ class Builder[Value]:
             return _refuse(place, error, _TOO_LARGE if budget.is_exceeded else reason)
         except Exception as error:  # such as that of an enum with its own lookup; it must not end the reloading
             return _refuse_for_class(place, error)
+        has_sign = self._profiles is not None or any(
+            it.steps[0].name == "spring" for each in sources for it in each.properties
+        )
         for note, number, *names in binder.remarks:
-            if self._spring or note not in ABOUT_SPRING or chosen[number].format not in _OF_PYTHON:
-                warnings.append(_Warning(note, chosen[number].place, *names))
+            source = chosen[number]
+            if note not in ABOUT_SPRING or self._concerns_spring(note, source.format, has_sign=has_sign):
+                warnings.append(_Warning(note, source.place, *names))
         if self._shapes.has_settings_class:
             warnings += [_Warning(Note.OPTION, place, each) for each in sorted(remove_options(document))]
-        value = self._create(document, place, binder.remarks)
-        if not isinstance(value, Refusal):
-            self._warn(warnings)
-        return value
+        taken = {id(each) for entry in entries for each in entry.source.as_json or (entry.source,)}
+        taken -= {id(each) for entry in binder.unread for each in entry.source.as_json or (entry.source,)}
+        binding = _Binding(document, binder.remarks, warnings, defaultdict(list), defaultdict(list))
+        for source in chosen:
+            for each in (part for whole in source.properties for part in whole.as_json or (whole,)):
+                (binding.read if id(each) in taken else binding.unread)[source.place].append(each)
+        return binding
+
+    def _concerns_spring(self, note: Note, format: str, *, has_sign: bool) -> bool:
+        """Return whether a Spring application may read a content too, so that a difference matters."""
+        if self._spring or format == "properties":
+            return True
+        return format in ("yaml", "json") and (has_sign or note is Note.PLACEHOLDER)
 
     def _parse(self, layer: int, config: Config | None, budget: Budget) -> list[_Source] | Refusal:
         place = self.names[layer]
@@ -185,18 +254,27 @@ class Builder[Value]:
         except Exception as error:  # of the class's own checks
             return _refuse_for_class(place, error)
 
-    def _warn(self, warnings: list[_Warning]) -> None:
-        """Log one line for each kind of warning and each configuration."""
-        groups = defaultdict(list)
-        for each in dict.fromkeys(warnings):
-            if each not in self._warned:
-                groups[each.note, each.place, each.suggestion].append(each.name)
+    def _warn(self, warnings: list[_Warning]) -> dict[str, str]:
+        """Log the warnings that are new. Return all of them, by their configurations."""
+        for note, names in _group(each for each in warnings if each not in self._warned):
+            _logger.warning(note.value, *names)
         self._warned = set(warnings)
-        for (note, place, suggestion), names in groups.items():
-            listed = ", ".join(names[:_NAMED_COUNT_MAX])
-            if len(names) > _NAMED_COUNT_MAX:
-                listed += f" and {len(names) - _NAMED_COUNT_MAX} more"
-            _logger.warning(note.value, listed, place, *filter(None, [suggestion]))
+        lines = defaultdict(list)
+        for note, names in _group(sorted(warnings, key=lambda each: not each.suggestion)):  # the server cuts the end
+            lines[names[1]].append(note.value % names)
+        return {place: "; ".join(each) for place, each in lines.items()}
+
+
+def _group(warnings: Iterable[_Warning]) -> Iterator[tuple[Note, tuple[str, ...]]]:
+    """Yield a note with its arguments for each kind of warning and each configuration."""
+    groups = defaultdict(list)
+    for each in dict.fromkeys(warnings):
+        groups[each.note, each.place, each.suggestion].append(each.name)
+    for (note, place, suggestion), names in groups.items():
+        listed = ", ".join(names[:_NAMED_COUNT_MAX])
+        if len(names) > _NAMED_COUNT_MAX:
+            listed += f" and {len(names) - _NAMED_COUNT_MAX} more"
+        yield note, (listed, place, *filter(None, [suggestion]))
 
 
 def _refuse(place: str, problem: object, reason: str, layer: int | None = None) -> Refusal:

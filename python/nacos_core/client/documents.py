@@ -13,6 +13,7 @@ from nacos_core.client.binding.shapes import FREE
 from nacos_core.client.binding.variables import VariableNames, read_variables
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Format
+from nacos_core.formats import spaces
 from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, is_env_name
 from nacos_core.formats.documents import load_json, load_toml
 from nacos_core.formats.parse_errors import Malformed
@@ -49,6 +50,8 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
     _pay_parser(text, format, budget)
     try:
         if format == "properties":
+            if (at := next(spaces.find_in_properties(text), None)) is not None:
+                raise Malformed.within(text, at, spaces.PROBLEM)
             return _collect(map(_list_properties, read_entries(text)), budget)
         if format == ENV_TYPE:
             return _collect([_list_variables(text, names or VariableNames(dict, FREE, ""), budget)], budget)
@@ -63,7 +66,7 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
     except InvalidSettings:
         raise
     except Malformed as error:
-        raise InvalidSettings(f"it is not valid {format.upper()}: {error}") from None
+        raise InvalidSettings(f"it is not valid {format.upper()}: {spaces.add_hint(str(error), text)}") from None
     except ValueError, OverflowError, RecursionError:
         raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
 
@@ -122,14 +125,16 @@ def _list_variables(text: str, names: VariableNames, budget: Budget) -> Iterator
     for name, value in read_variables(text, budget).items():
         if steps := _limit(tuple(Step(each, key=Scalar.of(each)) for each in names.split(name, value))):
             if value is None or value == names.none_text:
-                yield Property(steps, _to_scalar(None))
+                yield Property(steps, _to_scalar(None), variable=names.matching)
             else:
-                yield Property(steps, Scalar.of(value), as_json=_decode_json(steps, value, budget))
+                yield Property(
+                    steps, Scalar.of(value), as_json=_decode_json(steps, value, budget), variable=names.matching
+                )
 
 
 def _decode_json(steps: tuple[Step, ...], text: str, budget: Budget) -> tuple[Property, ...]:
-    """Return the properties of a variable that holds a list or a mapping in JSON; none for any other text."""
-    if not text.lstrip().startswith(("[", "{")):
+    """Return the properties of a variable that holds a list, a mapping or null in JSON; none for any other text."""
+    if not text.lstrip().startswith(("[", "{")) and text != "null":
         return ()
     _pay_parser(text, "json", budget)
     try:

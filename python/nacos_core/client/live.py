@@ -23,7 +23,7 @@ from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 
 if TYPE_CHECKING:
-    from nacos_core.client.building import Builder
+    from nacos_core.client.building import Builder, Built
 
 
 CLIENT_CALLBACK_SECONDS: Final = 30.0
@@ -80,6 +80,8 @@ class LiveSettings[Value](Unpicklable):
         """The versions that were tried last."""
         self._good: Layers = ()
         """The versions of ``value``."""
+        self._warnings: dict[str, str] = {}
+        """About these versions, by their names."""
         self._verdicts: dict[tuple[str, str], Verdict] = {}
         self._is_closed = False
         self._outages = Outages()
@@ -121,11 +123,11 @@ class LiveSettings[Value](Unpicklable):
     async def _load(self, source: Source, cache: Cache, namespace: str) -> None:
         """Set the first value: from the servers, or else the last valid one in the cache."""
         failure: InvalidSettings | Unreachable
-        refusal = None
+        refusal, good = None, await self._recall(cache, namespace)
         try:
             self._seen = tuple([await source.get(data_id, group=group) for group, data_id in self._keys])
             for name, config in zip(self._names, self._seen, strict=True):
-                if config is None and name not in self._builder.optional and not await self._recall(cache, namespace):
+                if config is None and name not in self._builder.optional and not good:
                     raise NotFound(f"there is no configuration {name} in the namespace {namespace}", 404)
             rejected = await cache.load(_REJECTED, self._cache_key(namespace), dict[str, str]) or {}
             rejecters = {rejected[each] for each in self._name_versions(self._seen) & rejected.keys()}
@@ -135,15 +137,14 @@ class LiveSettings[Value](Unpicklable):
         except Unreachable as error:
             failure = error
         else:
-            refusal = await self._accept(self._seen, cache, namespace, announces=announces)
+            refusal = await self._accept(self._seen, good or (), cache, namespace, announces=announces)
             if refusal is None:
                 self._judge(source, range(len(self._keys)), None)
                 self._note_cache(source)
                 return
             failure = refusal.error
-        good = await self._recall(cache, namespace)
         if good is not None and (refusal is None or _find_changed(good, self._seen)):
-            second = await self._try(good, announces=self._announces_first)  # the program may be a new one
+            second = await self._try(good, (), announces=self._announces_first)  # the program may be a new one
             if second is not None and refusal is None:
                 failure = InvalidSettings(f"{failure}, and the cache has {second.error}")
                 failure.__cause__ = second.error.__cause__
@@ -192,7 +193,7 @@ class LiveSettings[Value](Unpicklable):
             self._forget(source)
 
     async def _reload(self, source: Source, layers: Layers, cache: Cache, namespace: str) -> None:
-        accepting = self._accept(layers, cache, namespace, announces=True)
+        accepting = self._accept(layers, self._good, cache, namespace, announces=True)
         refusal = await (_finish_at_close(accepting) if cache.is_on else accepting)
         self._seen = layers
         if refusal is None:
@@ -201,9 +202,11 @@ class LiveSettings[Value](Unpicklable):
             await self._reject(source, refusal)
             await self._announce(refusal.error)
 
-    async def _accept(self, layers: Layers, cache: Cache, namespace: str, *, announces: bool) -> Refusal | None:
+    async def _accept(
+        self, layers: Layers, good: Layers, cache: Cache, namespace: str, *, announces: bool
+    ) -> Refusal | None:
         """Try versions, and keep the result for the next start."""
-        refusal, key = await self._try(layers, announces=announces), self._cache_key(namespace)
+        refusal, key = await self._try(layers, good, announces=announces), self._cache_key(namespace)
         if refusal is None:
             await cache.save(_CACHE, key, layers)
             if self._check is not None or (announces and self._on_change is not None):
@@ -218,11 +221,12 @@ class LiveSettings[Value](Unpicklable):
             await cache.save(_REJECTED, key, dict.fromkeys(versions, refusal.callback))
             await cache.save(_CACHE, key, self._good)  # a worker that has just started may have saved the new ones
 
-    async def _try(self, layers: Layers, *, announces: bool) -> Refusal | None:
+    async def _try(self, layers: Layers, good: Layers, *, announces: bool) -> Refusal | None:
         """Make versions the value, unless the class, ``check`` or, with ``announces``, ``on_change`` rejects them."""
-        value = await self._create(layers)
-        if isinstance(value, Refusal):
-            return value
+        built = await self._create(layers, good)
+        if isinstance(built, Refusal):
+            return built
+        value = built.value
         before = (self.value, self.error) if self._good else None
         is_new = before is None or _differ(value, self.value)
         if is_new and (refusal := await self._consult("check", self._check, value)):
@@ -234,7 +238,7 @@ class LiveSettings[Value](Unpicklable):
             return refusal
         if is_new and before is not None:
             _logger.info("reloaded the settings %s", ", ".join(self._names))
-        self._good = layers
+        self._good, self._warnings = layers, built.warnings
         return None
 
     async def _consult(self, name: str, callback: Callable[[Value], object] | None, value: Value) -> Refusal | None:
@@ -260,7 +264,7 @@ class LiveSettings[Value](Unpicklable):
         causes = {} if refusal.layer is None else {refusal.layer: refusal.reason}
         if good and len(changed) > 1:
             for index in changed:
-                trial = await self._create((*good[:index], seen[index], *good[index + 1 :]))
+                trial = await self._create((*good[:index], seen[index], *good[index + 1 :]), good)
                 if isinstance(trial, Refusal):
                     causes[index] = trial.reason
         present = [index for index in changed if good or seen[index] is not None]
@@ -274,7 +278,8 @@ class LiveSettings[Value](Unpicklable):
         """Report that some of the versions that were tried last are applied, or why they are rejected."""
         for index in indexes:
             key, config = self._keys[index], self._seen[index]
-            self._verdicts[key] = Verdict("" if config is None else config.md5, rejection)
+            warning = self._warnings.get(self._names[index], "") if rejection is None else ""
+            self._verdicts[key] = Verdict("" if config is None else config.md5, rejection, warning)
             source._reporter.note(self, key, self._verdicts[key])
 
     def _forget(self, source: Source) -> None:
@@ -288,9 +293,9 @@ class LiveSettings[Value](Unpicklable):
         names = " ".join(f"{group}/{data_id}" for group, data_id in self._keys)
         return namespace, self._builder.cache_name, names
 
-    async def _create(self, layers: Layers) -> Value | Refusal:
+    async def _create(self, layers: Layers, good: Layers) -> Built[Value] | Refusal:
         # In a thread: a large content or a slow validator must not delay the connection.
-        return await run_sync(self._builder.build, layers, abandon_on_cancel=True)
+        return await run_sync(self._builder.build, layers, good, abandon_on_cancel=True)
 
     async def _announce(self, error: InvalidSettings) -> None:
         self.error = error

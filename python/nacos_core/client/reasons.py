@@ -5,8 +5,10 @@ constant words, numbers of lines, and names that the program has declared.
 """
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import Final
+
+from nacos_core.client.binding.model import relax
 
 _NAMED_COUNT: Final = 5
 _PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
@@ -20,7 +22,8 @@ _EXPECTED: Final = re.compile(
 def explain_syntax(error: Exception, format: str) -> str:
     """Return the reason for a content that cannot be parsed."""
     line = re.search(r"\bline (\d{1,7})(?:,? column \d+| is not NAME=VALUE)", str(error))
-    return f"cannot be read as {format}" + (f", line {line[1]}" if line else "")
+    hint = ": it has a no-break or wide space" if "no-break or wide space" in str(error) else ""
+    return f"cannot be read as {format}" + (f", line {line[1]}" if line else "") + hint
 
 
 def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) -> str:
@@ -38,6 +41,13 @@ def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) 
     if len(names) == 1 and (expected := _EXPECTED.search(text)):
         return f"{names[0]}: expected {expected[1]}"
     return f"invalid or missing: {', '.join(names)}"
+
+
+def explain_loss(steps: Iterable[str], declared: Collection[str]) -> str:
+    """Return the reason for a field whose key seems to be misspelled now."""
+    names = {relax(each): each for each in declared}
+    name = ".".join(each if each in declared else names.get(relax(each), "*") for each in steps)
+    return f"{name} has lost its value, and a similar key is new: is it misspelled or wrongly indented?"
 
 
 def explain_failure(part: str, error: BaseException) -> str:

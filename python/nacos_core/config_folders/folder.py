@@ -26,6 +26,7 @@ from nacos_core.domain.config.archive import ArchivedConfig
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
+from nacos_core.formats.spaces import add_hint
 
 if TYPE_CHECKING:
     import yaml
@@ -252,7 +253,7 @@ class SeedFolder:
                     self._mistakes.append(f"{path}: {'/'.join(key[1:])} has two items: keep one of them")
                 items[key] = item
         except MetadataIllegal as error:
-            self._mistakes.append(f"{path}: {error}")
+            self._mistakes.append(f"{path}: {add_hint(str(error), texts[path])}")
         return items
 
     def _join_metadata(

@@ -5,13 +5,13 @@ The class drives the work, as in Spring: only it knows whether ``a.b`` is a fiel
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.conversions import Converter, is_text
-from nacos_core.client.binding.model import Property, Scalar, Step, join_steps, relax, show_name
+from nacos_core.client.binding.conversions import Converter, is_exact, is_text
+from nacos_core.client.binding.model import Property, Scalar, Step, is_similar, relax, show_steps
 from nacos_core.client.binding.notes import Note
 from nacos_core.client.binding.placeholders import Placeholders, has_placeholder
 from nacos_core.client.binding.shapes import (
@@ -34,6 +34,7 @@ from nacos_core.common.suggestions import most_similar
 _UNSET: Final = object()
 """The field keeps its default."""
 _DROPPED_BY_SPRING: Final = re.compile(r"^-|[^A-Za-z0-9_-]")
+_IPV6: Final = re.compile(r"\[[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*(?:%\w+)?]")
 _ITEM_WORK: Final = 15
 """For each item of a single value that becomes a list. Placeholders and aliases can multiply them."""
 _SUGGESTIONS_COUNT_MAX: Final = 200
@@ -88,6 +89,8 @@ class Binder:
         self._converter = Converter(is_spring)
         self._budget = budget
         self.remarks: list[Remark] = []
+        self.unread: list[Entry] = []
+        """The entries with names that are no fields."""
 
     def select(self, entries: list[Entry], section: str) -> list[Entry]:
         """Return the entries below a dotted name; none if there is no such section."""
@@ -196,7 +199,7 @@ class Binder:
             return self._split_commas(self._choose(leaves))
         items = _group_items(children)
         if items is None:
-            name = _show(children[0].source.steps[: children[0].position])
+            name = show_steps(children[0].source.steps[: children[0].position])
             raise InvalidSettings(f"the items of the list {name} must be numbered from [0] without a gap")
         return items
 
@@ -208,6 +211,9 @@ class Binder:
         elif isinstance(value.spring, str):
             self._budget.spend(_ITEM_WORK * value.spring.count(","))
             values = [_Resolved.of(each.strip()) for each in value.spring.split(",")] if value.text else []
+            if (entry.source.variable or not self._is_spring) and _is_broken_list([each.text for each in values]):
+                form = 'JSON, as in ["a", "b"]' if entry.source.variable else "a list of its format"
+                raise InvalidSettings(f"the list {show_steps(entry.source.steps)} is malformed: write a,b or {form}")
         else:
             values = [value]
         return [] if value.is_empty else [[entry._replace(source=entry.source._replace(value=each))] for each in values]
@@ -245,7 +251,7 @@ class Binder:
         last = _last_document(entries)
         if all(each.is_leaf for each in last):
             source = last[-1].source
-            wants_text = isinstance(inner, Single) and is_text(inner) and not source.value.is_empty
+            wants_text = isinstance(inner, Single) and (is_text(inner) or is_exact(inner)) and not source.value.is_empty
             is_kept = not wants_text and (source.is_typed or not isinstance(inner, Items))
         else:
             is_kept = isinstance(inner, Single) or isinstance(inner, Items) != all(map(_fits_list, last))
@@ -274,9 +280,7 @@ class Binder:
         for name in field.spellings:
             for number in names.numbers.get(name.relaxed[0], ()):
                 entry = names.entries[number]
-                written = entry.step.name
-                # A class may have both ``max_size`` and ``maxSize``. The exact name of one is no spelling of the other.
-                is_foreign = written in names.declared and written not in field.names and len(name.written) == 1
+                is_foreign = len(name.written) == 1 and not names.is_owner(name.written[0], entry)
                 if not is_foreign and (inner := self._follow(entry, name, name is field.spellings[0])):
                     found.setdefault(number, inner)
         return found
@@ -287,6 +291,7 @@ class Binder:
 
     def _bind_others(self, entries: list[Entry], record: Record, unset: set[str]) -> dict[Any, object]:
         """Deal with the names that are no fields."""
+        self.unread += entries
         if record.others == "kept":
             return self._bind_entries(entries, Entries(FREE, FREE))
         groups, fields = defaultdict(list), {relax(each): each for each in unset}
@@ -297,7 +302,7 @@ class Binder:
             first = group[0]
             shown = self._show(first.source.steps[: None if len(group) == 1 else first.position + 1])
             is_compared = len(self.remarks) < _SUGGESTIONS_COUNT_MAX
-            similar = fields.get(most_similar(relax(name[:100]), fields, 0.8), "") if is_compared else ""
+            similar = _suggest(relax(name[:100]), fields) if is_compared else ""
             self.remarks.append(Remark(Note.MISSPELLED if similar else Note.UNREAD, document, shown, similar))
         if record.others == "dropped":
             return {}
@@ -310,7 +315,9 @@ class Binder:
         written = [each.name for each in entry.rest[: len(name.written)]]
         if written != name.written and list(map(relax, written)) != name.relaxed:
             return None
-        if self._is_spring:
+        if entry.source.variable:
+            is_preferred = list(map(str.lower, written)) == list(map(str.lower, name.written))
+        elif self._is_spring:
             is_preferred = written == name.kebab
         else:  # a nested key wins over a dotted one
             is_preferred = written == name.written and (entry.step.key is not None or entry.step.is_item)
@@ -416,7 +423,7 @@ class Binder:
         try:
             text, is_complete = self._placeholders.resolve(value.spring_text)
         except InvalidSettings as error:
-            raise InvalidSettings(f"cannot resolve {_show(entry.source.steps)}: {error}") from None
+            raise InvalidSettings(f"cannot resolve {show_steps(entry.source.steps)}: {error}") from None
         if not is_complete:
             self._remark(Note.UNRESOLVED, entry)
         return Scalar.of(text)
@@ -432,7 +439,7 @@ class Binder:
     def _show(self, steps: tuple[Step, ...]) -> str:
         """Return the name for a remark. A property can get one on each of its levels."""
         self._budget.spend(sum([4 + len(each.name) / 100 for each in steps]))
-        return _show(steps)
+        return show_steps(steps)
 
 
 class _Resolved(Scalar):
@@ -442,7 +449,7 @@ class _Resolved(Scalar):
 class _NameIndex:
     """The entries of a class, with their next steps."""
 
-    __slots__ = ("declared", "entries", "numbers")
+    __slots__ = ("_spellings", "declared", "entries", "numbers")
 
     def __init__(self, entries: list[Entry], record: Record) -> None:
         self.entries = entries
@@ -451,10 +458,41 @@ class _NameIndex:
         for number, entry in enumerate(entries):
             self.numbers[relax(entry.step.name)].append(number)
         self.declared = {name for field in record.fields for name in field.names}
+        self._spellings: dict[str, list[str]] = defaultdict(list)
+        for name in self.declared:
+            self._spellings[relax(name)].append(name)
+
+    def is_owner(self, name: str, entry: Entry) -> bool:
+        """Return whether an entry is meant for a declared name. A class may have ``host_name`` and ``hostname``."""
+        written, rivals = entry.step.name, self._spellings[relax(name)]
+        matching = entry.source.variable or "any spelling"
+        if written == name or (len(rivals) < 2 and matching == "any spelling"):
+            return True
+        forms: list[Callable[[str], str]] = [str, str.lower, _to_words]
+        for form in forms[: {"exact": 1, "any case": 2, "any spelling": 3}[matching]]:
+            if owners := [each for each in rivals if form(each) == form(written)]:
+                return name in owners
+        return False
 
 
-def _show(steps: tuple[Step, ...]) -> str:
-    return join_steps(tuple(each._replace(name=show_name(each.name)) for each in steps))
+def _to_words(name: str) -> str:
+    return Spelling.of(name).kebab[0]
+
+
+def _suggest(name: str, fields: dict[str, str]) -> str:
+    """Return the field that a relaxed name may mean. ``fields`` are by their relaxed names."""
+    near = most_similar(name, fields, 0.6)
+    return fields[near] if near and is_similar(name, near) else ""
+
+
+def _is_broken_list(items: list[str]) -> bool:
+    """Return whether the parts between commas are those of a list in brackets. ``[::1]:80,[::2]:80`` is none."""
+    first, last = (items[0], items[-1]) if items else ("", "")
+    closer = {"[": "]", "{": "}", "(": ")"}.get(first[:1])
+    if closer is None:
+        return last.endswith("]") and not any("[" in each for each in items)
+    is_enclosed = len(items) == 1 and first.endswith(closer) and closer == "]" and not _IPV6.fullmatch(first)
+    return is_enclosed or first.count(first[0]) > first.count(closer) or first[1:].lstrip().startswith(("'", '"'))
 
 
 def _last_document(entries: list[Entry]) -> list[Entry]:

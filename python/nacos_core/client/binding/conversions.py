@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import time, timedelta
+from decimal import Decimal
 from enum import Enum, Flag
 from pathlib import PurePath
 from typing import Final
@@ -18,6 +19,7 @@ from nacos_core.client.binding.shapes import Single
 _BOOLEANS: Final = dict.fromkeys(("true", "on", "yes", "1"), True) | dict.fromkeys(("false", "off", "no", "0"), False)
 _INTEGER: Final = re.compile(r"([+-]?)(?:(?:0[xX]|#)([0-9a-fA-F]{1,100})|([0-9]{1,100}))")
 _FLOAT: Final = re.compile(r"([+-]?(?:[0-9]++\.?[0-9]*+|\.[0-9]++)(?:[eE][+-]?[0-9]++)?)[dDfF]?")
+_DECIMAL: Final = re.compile(r"[+-]?(?:[0-9]{1,1000}+\.?[0-9]{0,1000}+|\.[0-9]{1,1000}+)(?:[eE][+-]?[0-9]{1,3})?")
 _AMOUNT: Final = re.compile(r"([+-]?[0-9]{1,19}) ?([a-zA-Z]{1,2})")
 _BYTES: Final = {unit: 1024**power for power, unit in enumerate(("B", "KB", "MB", "GB", "TB"))}
 _NANOSECONDS: Final = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
@@ -47,6 +49,8 @@ class Converter:
             return self._to_text(value, warn)
         if issubclass(kind, timedelta):
             return self._to_duration(value, given, warn)
+        if is_exact(shape):
+            return _to_decimal(value, given, kind)
         if kind is time:
             return _to_time(value, given)
         if kind.__name__ == "ByteSize":  # of pydantic
@@ -119,6 +123,19 @@ def is_text(shape: Single) -> bool:
     return is_textual and not issubclass(shape.kind, Enum)
 
 
+def is_exact(shape: Single) -> bool:
+    """Return whether a type keeps all digits of a number, which a float does not."""
+    return shape.kind.__name__ in ("Decimal", "Fraction")
+
+
+def _to_decimal(value: Scalar, given: object, kind: type) -> object:
+    """Return the number as it is written: ``19.90`` keeps its zero, and ``010`` is not octal."""
+    digits = value.text.replace("_", "")
+    if type(given) in (int, float) and _DECIMAL.fullmatch(digits):
+        return kind(digits)
+    return given
+
+
 def _to_time(value: Scalar, given: object) -> object:
     return value.text if isinstance(given, int) and ":" in value.text else given  # 12:30 is a number in YAML
 
@@ -131,7 +148,10 @@ def _to_primitive(value: Scalar, given: object, kind: type) -> object:
         parsed = _PARSERS[kind](value.spring.strip())
         return given if parsed is None else parsed
     if isinstance(given, str) and isinstance(value.spring, float):  # 1e3 is a text for PyYAML
-        return value.spring
+        given = value.spring
+    if kind is int and type(given) is float and given.is_integer() and _DECIMAL.fullmatch(value.text):
+        exact = Decimal(value.text)  # a float has only 53 bits
+        return int(exact) if exact == int(exact) else value.text
     return given
 
 

@@ -2,13 +2,18 @@
 
 import re
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
+
+from nacos_core.common.suggestions import most_similar
 
 STEPS_COUNT_MAX: Final = 100
 """The levels of the name of one property."""
 
 _PART: Final = re.compile(r"\[((?>[^\[\]]|\[[^\[\]]*+\])*+)\]|([^.\[]++|\[[^.]*+)")
 _NOT_ALPHANUMERIC: Final = re.compile(r"[\W_]+")
+
+
+type Matching = Literal["exact", "any case", "any spelling"]
 
 
 class Scalar(NamedTuple):
@@ -73,6 +78,8 @@ class Property(NamedTuple):
     """Its format has numbers and lists, which properties do not."""
     as_json: tuple[Property, ...] = ()
     """For a field with parts, the text of a variable stands for these."""
+    variable: Matching | None = None
+    """If it is a variable of an env file: how its name must match that of a field."""
 
     @property
     def name(self) -> str:
@@ -98,10 +105,24 @@ def relax(name: str) -> str:
     return (name if name.isalnum() else _NOT_ALPHANUMERIC.sub("", name)).lower() or name
 
 
+def is_similar(name: str, other: str) -> bool:
+    """Return whether one relaxed name may be a misspelling of another. In a short one, a single slip weighs much."""
+    if len(name) == len(other) >= 3:
+        differing = [(a, b) for a, b in zip(name, other, strict=True) if a != b]
+        if len(differing) == 1 or (len(differing) == 2 and differing[0] == differing[1][::-1]):
+            return True
+    return bool(most_similar(name, [other], 0.8))
+
+
 def show_name(name: object) -> str:
     """Return a name for a message. Mask it if it may contain a secret: ``{password:secret}`` is a name in YAML."""
     text = str(name)
     return "*" if re.search(r"[:=]", text) or not text.isprintable() else text[:200]
+
+
+def show_steps(steps: tuple[Step, ...]) -> str:
+    """Do as ``show_name`` for the name of a property."""
+    return join_steps(tuple(each._replace(name=show_name(each.name)) for each in steps))
 
 
 def _format_double(number: float) -> str:

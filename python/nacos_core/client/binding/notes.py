@@ -11,6 +11,7 @@ class Note(Enum):
     MISSPELLED = "ignoring %s in %s; did you mean %s?"
     MISFIT = "ignoring %s in %s: the field has another structure"
     REPEATED = "ignoring one value of %s in %s: the document sets it twice"
+    HIDDEN = "the change of %s in %s has no effect: %s overrides it"
     EMPTY = "ignoring %s in %s: it is empty, so the field keeps its default"
     OPTION = "ignoring %s in %s: a content cannot set options of pydantic-settings"
     IMPORT = "ignoring %s in %s: imports are not followed; give the data ids as layers"

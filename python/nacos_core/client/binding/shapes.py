@@ -10,6 +10,7 @@ from types import NoneType, UnionType
 from typing import (
     Annotated,
     Any,
+    ClassVar,
     Final,
     Literal,
     NamedTuple,
@@ -25,6 +26,7 @@ import msgspec
 from nacos_core.client.binding.model import relax, split_name
 
 _WRAPPERS: Final = ("Required", "NotRequired", "ReadOnly", "Final")
+_CLASS_VARIABLE: Final = re.compile(r"(?:\w+\.)?ClassVar\b")
 _OWN_PARSERS: Final = ("BeforeValidator", "PlainValidator", "WrapValidator")
 """The validators of pydantic that get a value before its type is checked."""
 
@@ -182,6 +184,7 @@ class Shapes:
             self._known[kind] = FREE  # for a model that contains itself
             self._known[kind] = self._list_pydantic_fields(origin)[0].shape
             return self._known[kind]
+        _simplify_class_variables(origin)
         record = self._known[kind] = Record([])
         self._records.append(record)
         variables = dict(zip(getattr(origin, "__parameters__", ()), parts, strict=False))
@@ -291,7 +294,7 @@ def _is_settings_class(kind: type) -> bool:
 
 def _apply_metadata(shape: Shape, metadata: Iterable[object]) -> Shape:
     names = {getattr(each, "__name__", type(each).__name__) for each in metadata}
-    if "Json" in names:
+    if "Json" in names or "NoDecode" in names:
         return FREE
     return Parsed(shape) if names.intersection(_OWN_PARSERS) else shape
 
@@ -303,6 +306,20 @@ def _configure_pydantic(model: type) -> Mapping[str, Any]:
 def _has_fields(kind: type) -> bool:
     marks = ("__pydantic_validator__", "__struct_fields__", "__dataclass_fields__", "__attrs_attrs__", "__total__")
     return any(hasattr(kind, each) for each in marks)
+
+
+def _simplify_class_variables(kind: type) -> None:
+    """Drop the type of each ``ClassVar`` that is imported only for type checkers. msgspec would fail on it."""
+    if hasattr(kind, "__pydantic_validator__"):
+        return
+    for owner in kind.__mro__:
+        try:
+            get_type_hints(owner)
+        except NameError:
+            hints = get_annotations(owner, format=Format.FORWARDREF)
+            texts = get_annotations(owner, format=Format.STRING)
+            if names := [name for name, text in texts.items() if _CLASS_VARIABLE.match(text)]:
+                owner.__annotations__ = hints | dict.fromkeys(names, ClassVar[Any])
 
 
 def _read_hints(kind: Any) -> list[tuple[str, Any]]:

@@ -5,7 +5,7 @@ from collections import ChainMap
 from typing import Any, Final
 
 from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import STEPS_COUNT_MAX, relax
+from nacos_core.client.binding.model import STEPS_COUNT_MAX, Matching, relax
 from nacos_core.client.binding.shapes import Record, Shape
 
 _DELIMITER: Final = "__"
@@ -44,6 +44,9 @@ class VariableNames:
         self._aliases = {self._fold(each) for each in _list_aliases(schema)}
         self._keeps_others = options.get("extra") == "allow" and "case_sensitive" in options
         self._ignores_empty = bool(options.get("env_ignore_empty"))
+        self.matching: Matching = "any spelling"
+        if "case_sensitive" in options:  # a class of pydantic-settings
+            self.matching = "exact" if options["case_sensitive"] else "any case"
         self.none_text: str | None = options.get("env_parse_none_str")
 
     def split(self, name: str, value: str | None) -> list[str]:

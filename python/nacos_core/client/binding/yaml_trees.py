@@ -10,6 +10,7 @@ from yaml.resolver import Resolver
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import Scalar
+from nacos_core.formats import spaces
 from nacos_core.formats.parse_errors import Malformed, explain_repeated
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml
@@ -29,6 +30,8 @@ def read(text: str, budget: Budget) -> list[object]:
     reader = _Reader(text)
     nodes = read_yaml(text, Tolerance.OTHER_PARSERS, budget.spend)
     budget.spend(3 * sum(map(reader.count, nodes)))
+    if found := list(spaces.find_in_yaml(text, nodes)):
+        raise Malformed.within(text, min(found), spaces.PROBLEM)
     roots = map(reader.read, nodes)
     return [each for each in roots if not (isinstance(each, Scalar) and each.plain is None)]
 

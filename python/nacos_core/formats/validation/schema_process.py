@@ -23,6 +23,7 @@ import msgspec
 
 from nacos_core.formats.documents import decode_json, describe_offset, load_toml
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
+from nacos_core.formats.spaces import add_hint
 from nacos_core.formats.tree import Node
 from nacos_core.formats.validation.property_rules import find_malformed_escape
 from nacos_core.system.platforms import PLATFORM
@@ -238,7 +239,7 @@ def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]
     except UnicodeDecodeError:
         raise _CheckFailed("type", "it is not UTF-8") from None
     except Malformed as error:
-        raise _CheckFailed("type", str(error)) from None
+        raise _CheckFailed("type", add_hint(str(error), content.decode(errors="replace"))) from None
     if validator is not None:
         _validate(documents, validator, schema, content, mask)
     return "fits", ""
