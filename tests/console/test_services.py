@@ -190,3 +190,15 @@ def test_instance_without_a_health_check_is_marked(own: NodeProcess, open_view: 
     page.get_by_role("link", name="billing").first.click()
     expect(page.get_by_text("not checked", exact=True)).to_be_visible()
     assert accessibility_errors(page) == []
+
+
+def test_weight_of_an_operator_is_marked(node: NodeProcess, open_view: OpenView) -> None:
+    namespace = phrases.unique("weights")
+    for ip in ("10.0.0.1", "10.0.0.2"):
+        register(node, namespace, "billing", ip)
+    page = open_view(f"services?namespace={namespace}")
+    page.get_by_role("link", name="billing").click()
+    expect(page.get_by_role("link", name="10.0.0.2:80")).to_be_visible()
+    register(node, namespace, "billing", "10.0.0.1", "PUT", weight="9")
+    expect(page.get_by_title("An operator has set this weight. The instance has registered with 1.")).to_have_count(1)
+    assert accessibility_errors(page) == []

@@ -10,6 +10,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
+import nacos_core
 from harness import GROUP, NOTIFY_TIMEOUT_S, PAUSE_S, Client, ClientError, ClientKind, Instance, instance, unique
 from support.patience import PATIENCE_S
 
@@ -133,6 +134,19 @@ class Scenarios:
         assert carol.register(service, instance(7002, healthy=False))
         wait_listed(bob, service, [instance(7001), instance(7002, healthy=False)])
         assert [bob.select_one(service)["port"] for _ in range(8)] == [7001] * 8
+
+    @pytest.mark.needs("select_one")
+    def test_new_version_gets_its_share(self, server: str, alice: Client, bob: Client) -> None:
+        service, old, new = unique("share"), instance(7001), instance(7002, metadata={"version": "2"})
+        assert alice.register(service, old)
+        assert bob.register(service, new)
+        wait_listed(bob, service, [old, new])
+        with nacos_core.connect(server) as operator:
+            if not operator.places.is_own_server():
+                pytest.skip("Nacos cannot compute the weights")
+            operator.naming.share(service, 10, {"version": "2"}, group=GROUP)
+        wait_listed(bob, service, [old | {"weight": 9.0}, new])
+        assert 25 <= [bob.select_one(service)["port"] for _ in range(600)].count(7002) <= 100
 
     def test_deregistered_instance_is_removed(self, alice: Client, bob: Client) -> None:
         service = unique("deregistered")

@@ -113,6 +113,7 @@ naming register orders 10.0.0.7:8080 --persistent
 naming deregister orders 10.0.0.7:8080
 naming subscribe orders
 naming watch 'order*'
+naming share orders 10 version=2
 naming dismiss orders
 naming nearest orders
 permission list shop

@@ -258,3 +258,27 @@ class Attention(msgspec.Struct, rename="camel"):
     total_count: int
     missing_members: list[str]
     large_lists: list[LargeList] = []
+
+
+class InstanceWeight(msgspec.Struct, frozen=True, rename="camel"):
+    """The weight of an instance."""
+
+    ip: str
+    port: int
+    cluster: str
+    weight: float
+    """The weight that clients get."""
+    registered_weight: float
+    is_set: bool
+    """An operator has set ``weight``."""
+    is_up: bool
+    """The instance is healthy and enabled."""
+    percent: float
+    """Its share of the calls."""
+    metadata: dict[str, str]
+
+
+class Weights(msgspec.Struct, frozen=True):
+    """The weights of the instances of a service."""
+
+    instances: list[InstanceWeight]

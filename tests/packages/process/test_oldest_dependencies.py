@@ -37,6 +37,8 @@ TESTS = {
     "jinja2": "test_sync.py",
     "python-dotenv": "test_run.py test_env_settings.py",
     "pyyaml": "test_settings_files.py",
+    "aiohttp": "test_service_calls.py",
+    "grpcio": "test_grpc_calls.py",
     "requests": "test_service_calls.py",
     "sqlalchemy": "test_database_logins.py",
     "tomli": "test_schemas.py",

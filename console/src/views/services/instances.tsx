@@ -2,8 +2,9 @@
 
 import { useMemo } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
-import { Empty } from "../../components/data";
+import { Empty, useData } from "../../components/data";
 import { toast, toastError } from "../../components/dialog";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -59,6 +60,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   const rows = useLocalRows(found, valueOf, `${part}\n${state}\n`);
   const selection = useSelection<Instance>();
   const whyUnchecked = useWhyUnchecked(serviceKey, instances);
+  const registered = useRegisteredWeights(serviceKey, instances);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
   const openedInstance = opened ? instances.find((each) => keyOf(each) === opened) : undefined;
   const mayWrite = may("w", "naming");
@@ -92,7 +94,12 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
       {mayWrite && <SelectionBar serviceKey={serviceKey} selection={selection} change={change} reload={reload} />}
       <Table
         label={t("instances")}
-        columns={columnsOf(hasSites, whyUnchecked, mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
+        columns={columnsOf(
+          hasSites,
+          whyUnchecked,
+          registered,
+          mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined,
+        )}
         rows={rows}
         rowKey={keyOf}
         rowName={addressOf}
@@ -122,6 +129,24 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   );
 }
 
+/** Return the registered weights of the instances whose weight an operator has set. */
+function useRegisteredWeights(key: ServiceKey, instances: readonly Instance[]): ReadonlyMap<string, number> {
+  const found = useData((signal) => api.get("/nacos/v3/console/ns/weights", { ...key, onlySet: true }, signal), [instances]);
+  return new Map(found.data?.instances.map((each) => [`${addressOf(each)}/${each.cluster}`, each.registeredWeight]));
+}
+
+function Weight({ weight, registered }: { weight: number; registered: number | undefined }) {
+  if (registered === undefined) return <>{weight}</>;
+  return (
+    <>
+      <span class="tag" title={t("weightSetHelp", { weight: registered })}>
+        {t("weightSet")}
+      </span>{" "}
+      {weight}
+    </>
+  );
+}
+
 function valueOf(instance: Instance, column: string): string | number {
   if (column === "weight") return instance.weight;
   if (column === "site") return instance.site ?? "";
@@ -133,6 +158,7 @@ function valueOf(instance: Instance, column: string): string | number {
 function columnsOf(
   hasSites: boolean,
   whyUnchecked: (instance: Instance) => string | undefined,
+  registered: ReadonlyMap<string, number>,
   change?: (instance: Instance, enabled: boolean) => void,
 ): Column<Instance>[] {
   const site: Column<Instance> = { name: "site", title: t("site"), width: "minmax(60px, 0.7fr)", cell: (row) => row.site, isSortable: true };
@@ -157,8 +183,8 @@ function columnsOf(
     {
       name: "weight",
       title: t("weight"),
-      width: "84px",
-      cell: (row) => row.weight,
+      width: registered.size ? "136px" : "84px",
+      cell: (row) => <Weight weight={row.weight} registered={registered.get(keyOf(row))} />,
       isRight: true,
       isSortable: true,
       isOptional: true,

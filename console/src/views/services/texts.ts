@@ -163,6 +163,8 @@ export const t = textsOf({
   version: ["Client", "客户端"],
   weight: ["Weight", "权重"],
   weightHelp: ["Share of the requests, relative to the others: 0 to 10000.", "相对于其他实例的请求比例：0 到 10000。"],
+  weightSet: ["Set", "已调整"],
+  weightSetHelp: ["An operator has set this weight. The instance has registered with {weight}.", "此权重由运维人员设置。实例注册时的权重为 {weight}。"],
   weightless: ["Weight 0", "权重为 0"],
   why: ["Why is it listed?", "为什么它仍在列表中？"],
   whyAdopted: [

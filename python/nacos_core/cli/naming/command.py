@@ -11,6 +11,7 @@ import nacos_core
 from nacos_core.cli.naming import past
 from nacos_core.cli.naming.addresses import parse_address, service_argument
 from nacos_core.cli.naming.drain import drain
+from nacos_core.cli.naming.share import share
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, check_choice, combine, flag, option
 from nacos_core.cli.shared.questions import confirm_namespace
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from nacos_core import BlockingClient, Instance, Service
     from nacos_core.cli.shared.printer import Printer
     from nacos_core.client import ServiceName
+
+type Place = tuple[str, int, str]
 
 _instance_options: Final = combine(
     service_argument(),
@@ -115,13 +118,15 @@ def list_services(
         except ClientError as error:
             lack = "disabled instances are missing, and a protection threshold may hide unhealthy ones"
             out.note(f"{lack}, because the admin API failed: {error}")
-    unchecked = set[tuple[str, int, str]]()
-    if not found.is_stale and any(not each.ephemeral for each in found.hosts):
-        with suppress(ClientError):  # a user of the client API
-            is_own = client.places.is_own_server(over_grpc=True)  # it costs no request
-            named = client.naming.unchecked(service, group=group).instances if is_own else []
-            unchecked = {(it.ip, it.port, it.cluster_name) for it in named}
-    _print_service(out, found, unchecked)
+    unchecked, weighted = set[Place](), set[Place]()
+    with suppress(ClientError):  # a user of the client API, or a server of an earlier release
+        if found.hosts and not found.is_stale and client.places.is_own_server(over_grpc=True):  # it costs no request
+            if any(not each.ephemeral for each in found.hosts):
+                named = client.naming.unchecked(service, group=group).instances
+                unchecked = {(it.ip, it.port, it.cluster_name) for it in named}
+            weights = client.naming.weights(service, group=group).instances
+            weighted = {(it.ip, it.port, it.cluster) for it in weights if it.is_set}
+    _print_service(out, found, unchecked, weighted)
     if not exists:
         require_namespace(client)
         raise nacos_core.NotFound(f"there is no service {service} in group {group} of namespace {client.namespace}")
@@ -170,7 +175,7 @@ def _watch_services(out: Printer, client: BlockingClient, pattern: str, group: s
             known = now
 
 
-for _each in (past.history, past.callers, past.dismiss, drain):
+for _each in (past.history, past.callers, past.dismiss, drain, share):
     main.add_command(_each)
 
 
@@ -211,7 +216,7 @@ def nearest(
         out.note(missing)
 
 
-def _by_place(*instances: Instance) -> dict[tuple[str, int, str], Instance]:
+def _by_place(*instances: Instance) -> dict[Place, Instance]:
     return {(each.ip, each.port, each.cluster): each for each in instances}
 
 
@@ -219,7 +224,9 @@ def _is_unreachable(instance: Instance) -> bool:
     return bool(getattr(instance, "unreachable", False))
 
 
-def _print_service(out: Printer, service: Service, unchecked: Collection[tuple[str, int, str]] = ()) -> None:
+def _print_service(
+    out: Printer, service: Service, unchecked: Collection[Place] = (), weighted: Collection[Place] = ()
+) -> None:
     _warn_if_stale(out, service)
     hosts = sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster))
     sites = [getattr(each, "site", "") for each in hosts]
@@ -228,6 +235,8 @@ def _print_service(out: Printer, service: Service, unchecked: Collection[tuple[s
         *first, metadata = _row(each)
         state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
         state = state or ("unchecked" if (each.ip, each.port, each.cluster) in unchecked else "")
+        if (each.ip, each.port, each.cluster) in weighted:
+            state = f"{state},weight-set".lstrip(",")
         # Scripts split rows at spaces, so the state must never take the place of empty metadata.
         rows.append((*first, *[site or "-"] * has_sites, metadata or ("-" if state else ""), state))
     out.result(service)

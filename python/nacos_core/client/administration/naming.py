@@ -9,6 +9,7 @@ from urllib.parse import quote
 import msgspec
 
 from nacos_core.client.administration.terms import Change, submittable
+from nacos_core.client.choice import check_metadata
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
 from nacos_core.client.spelling import option
@@ -18,7 +19,7 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
+from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances, Weights
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000
@@ -126,6 +127,34 @@ class Services(NamingClient):
         await remote.send(
             "PUT", f"{_PATH}/instance/partial", **instance, weight=weight, enabled=enabled, metadata=pairs
         )
+        return remote.conclude(None)
+
+    async def weights(self, service: str, *, group: str = DEFAULT_GROUP) -> Weights:
+        """Return the weight of each instance, whether an operator has set it, and its share of the calls."""
+        return await self._session.remote.get(f"{_PATH}/weights", Weights, **self._name(service, group))
+
+    @submittable
+    async def share(
+        self, service: str, percent: float, metadata: Mapping[str, str], *, group: str = DEFAULT_GROUP
+    ) -> Change[None]:
+        """Set the weights so that the instances with this metadata get ``percent`` of the calls (guides/canary.md).
+
+        The weights do not follow instances that come or go later.
+
+        Raises:
+            NotFound: the service has no instances.
+            ServerRefused: no healthy instance can take this share, or the rest.
+        """
+        pairs = msgspec.json.encode(check_metadata(metadata)).decode()
+        remote = self._session.remote.on({})
+        await remote.send("PUT", f"{_PATH}/weights", **self._name(service, group), percent=percent, metadata=pairs)
+        return remote.conclude(None)
+
+    @submittable
+    async def reset_weights(self, service: str, *, group: str = DEFAULT_GROUP) -> Change[None]:
+        """Give all instances their registered weights again, unless the service would then get no calls."""
+        remote = self._session.remote.on({})
+        await remote.send("DELETE", f"{_PATH}/weights", **self._name(service, group))
         return remote.conclude(None)
 
     async def remove_unreachable(self, service: str, ip: str, port: int, *, group: str = DEFAULT_GROUP) -> None:

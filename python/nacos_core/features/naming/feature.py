@@ -33,6 +33,7 @@ from nacos_core.features.naming.api import (
     subscribers,
     targets,
     unchecked,
+    weights,
 )
 from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.naming.reach import Reach, choose_reach
@@ -169,6 +170,7 @@ FEATURE: Final = Feature(
         nearest,
         admission,
         unchecked,
+        weights,
     ],
     open=_open,
     start=_start,

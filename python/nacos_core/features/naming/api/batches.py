@@ -1,5 +1,6 @@
 """Endpoints that change several instances (protocol/http.md sections 2 and 6.2)."""
 
+from collections.abc import Sequence
 from typing import Final
 
 import msgspec
@@ -144,15 +145,22 @@ async def change_selected(call: Call, asked: Selected) -> str:
             await end_drain(call, asked.service, listed.ip, listed.port)
             await trio.lowlevel.checkpoint()
     await call.context.background.for_each(asked.instances, add)
+    await apply_changes(call, commands, addresses)
+    return "ok"
+
+
+async def apply_changes(
+    call: Call, commands: Sequence[ChangeMetadata | DeregisterPersistent], addresses: list[str]
+) -> None:
+    """Change instances in as few recorded changes as possible. An error names the addresses that were changed."""
     context, by = call.context, read_operator(call)
     starts = range(0, len(commands), EDITS_COUNT_MAX)
-    joined = [ChangeInstances(*by, commands[start : start + EDITS_COUNT_MAX]) for start in starts]
+    joined = [ChangeInstances(*by, list(commands[start : start + EDITS_COUNT_MAX])) for start in starts]
     names = [addresses[start : start + EDITS_COUNT_MAX] for start in starts]
     results = await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT, is_error)
     for result in results:
         if isinstance(result, NacosCoreError):
             raise explain_stop(result, names, results)
-    return "ok"
 
 
 _KINDS: Final = {True: "ephemeral", False: "persist"}
