@@ -2,6 +2,7 @@
 
 import asyncio
 import pickle
+import socket
 import threading
 from collections import Counter
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ import grpc
 import pytest
 
 import nacos_core
+from nacos_core.integrations import grpc_channels
 from nacos_core.integrations.balancing import selecting
 from nacos_core.integrations.grpc import AsyncServiceChannel, NoInstance, ServiceChannel
 from support.patience import PATIENCE_S, wait_until
@@ -113,6 +115,15 @@ def test_failed_connect_is_retried_for_any_call(shop: Shop, kind: str) -> None:
     provider = shop.add()
     shop.configure(prefer_cluster="near")
     assert shop.call(kind) == provider.port
+
+
+def test_silent_instance_leaves_time_for_another(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(grpc_channels, "CONNECT_SECONDS", 0.2)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        shop.client.naming.register("prices", *silent.getsockname(), cluster="near")
+        provider = shop.add()
+        shop.configure(prefer_cluster="near")
+        assert shop.call() == provider.port
 
 
 @pytest.mark.parametrize("refusal", ["busy", "failed to connect to all addresses; of another service"])

@@ -62,7 +62,7 @@ class Balancer:
         attempts: maximum number of attempts for a call.
     """
 
-    _error_type = NoInstance
+    _error_type: Callable[[str], NoInstance] = NoInstance
 
     def __init__(
         self,

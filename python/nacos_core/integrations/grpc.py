@@ -5,7 +5,6 @@ connects before it sends, because a status does not tell whether a call has reac
 """
 
 import asyncio
-import time
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Self
 
@@ -17,6 +16,7 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.integrations.balancing import Call
 from nacos_core.integrations.grpc_channels import Attempt, Channels, Deadline
 from nacos_core.integrations.grpc_channels import NoInstance as NoInstance
+from nacos_core.system.clock import unfrozen_wall_clock
 
 _READY: Final = grpc.ChannelConnectivity.READY
 _SETTLED: Final = (_READY, grpc.ChannelConnectivity.TRANSIENT_FAILURE, grpc.ChannelConnectivity.SHUTDOWN)
@@ -151,8 +151,11 @@ class _Callable:
 
     def _connect(self, call: Call, deadline: Deadline) -> Attempt:
         while True:
-            attempt, end = self._channels.borrow(call), time.time() + deadline.connect_seconds
-            while (state := _read_state(attempt.channel, connects=True)) not in _SETTLED and time.time() < end:
+            attempt, connecting = self._channels.borrow(call), Deadline(deadline.connect_seconds)
+            while (state := _read_state(attempt.channel, connects=True)) not in _SETTLED:
+                if not (rest_seconds := connecting.rest_seconds):
+                    break
+                end = unfrozen_wall_clock()() / 1000 + rest_seconds
                 attempt.channel._channel.watch_connectivity_state(state.value[0], end)
             if state is _READY or not attempt.retry_unconnected():
                 return attempt

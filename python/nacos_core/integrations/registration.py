@@ -61,6 +61,8 @@ class Registered:
         self._signalling = threading.RLock()
         self._previous: Any = None
         """The handler of SIGTERM that this block has replaced."""
+        self._interrupt: Callable[[], None] = _do_nothing
+        """Ends the block."""
         self._process_id = 0
 
     def __enter__(self) -> Self:
@@ -139,7 +141,6 @@ class Registered:
         if self._is_used:
             raise SettingsError("a registration is for one block: create another Registered")
         self._is_used, self._process_id = True, os.getpid()
-        self._interrupt: Callable[[], None] = _do_nothing
 
         def drain() -> None:
             try:

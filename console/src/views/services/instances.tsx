@@ -129,10 +129,10 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   );
 }
 
-/** Return the registered weights of the instances whose weight an operator has set. */
+/** Return the registered weights of the instances whose weight an operator has set, by key and current weight. */
 function useRegisteredWeights(key: ServiceKey, instances: readonly Instance[]): ReadonlyMap<string, number> {
   const found = useData((signal) => api.get("/nacos/v3/console/ns/weights", { ...key, onlySet: true }, signal), [instances]);
-  return new Map(found.data?.instances.map((each) => [`${addressOf(each)}/${each.cluster}`, each.registeredWeight]));
+  return new Map(found.data?.instances.map((each) => [`${addressOf(each)}/${each.cluster} ${each.weight}`, each.registeredWeight]));
 }
 
 function Weight({ weight, registered }: { weight: number; registered: number | undefined }) {
@@ -184,7 +184,7 @@ function columnsOf(
       name: "weight",
       title: t("weight"),
       width: registered.size ? "136px" : "84px",
-      cell: (row) => <Weight weight={row.weight} registered={registered.get(keyOf(row))} />,
+      cell: (row) => <Weight weight={row.weight} registered={registered.get(`${keyOf(row)} ${row.weight}`)} />,
       isRight: true,
       isSortable: true,
       isOptional: true,
