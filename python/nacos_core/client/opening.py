@@ -231,6 +231,8 @@ async def run_client(
             session.outages.close()
             try:
                 await naming._deregister_all()
+                if not naming._has_crashed:
+                    await config._reporter.say_goodbye()
             finally:
                 connected.cancel()
 

@@ -46,7 +46,7 @@ class Reporter:
         self._session, self._tenant, self._tasks = session, tenant, tasks
         self._name = ""
         """Given by the first server. It lets all servers recognize this client on its next connections."""
-        self._is_started = False
+        self._is_started = self._is_ending = False
         self._verdicts: dict[tuple[str, str], dict[Hashable, Verdict]] = {}
         """By group and data id, and by the part of the program; the latest verdict is last."""
         self._unsent: set[tuple[str, str]] = set()
@@ -91,6 +91,14 @@ class Reporter:
         with anyio.move_on_after(_FLUSH_SECONDS):
             await self._send()
 
+    async def say_goodbye(self) -> None:
+        """Tell the server that this program ends in order, so that a rollout takes no recycled worker for a crash."""
+        self._is_ending = True
+        self._unsent.update(self._verdicts)
+        if self._unsent:
+            with anyio.CancelScope(shield=True):
+                await self.flush()
+
     async def _run(self) -> None:
         while True:
             await self._has_work.wait()
@@ -125,7 +133,7 @@ class Reporter:
             self._unsent.difference_update(keys)
             try:
                 if reports := [self._describe(key) for key in keys if key in self._verdicts]:
-                    await self._request(connected, reports=reports)
+                    await self._request(connected, reports=reports, isLast=self._is_ending)
             except BaseException:
                 self._unsent.update(keys)
                 self._has_work.set()

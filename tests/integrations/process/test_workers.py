@@ -4,14 +4,14 @@ import json
 import os
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import httpx
 import pytest
 
 import nacos_core
-from support.node_process import clean_environment
-from support.node_thread import NodeThread
+from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
@@ -57,7 +57,10 @@ if __name__ == "__main__":
 @pytest.fixture
 def client(tmp_path):
     (tmp_path / "shop.py").write_text(SHOP)
-    with NodeThread(tmp_path / "node") as node, nacos_core.connect(node.url) as connected:
+    with (
+        NodeProcess(tmp_path / "node") as node,
+        nacos_core.connect(node.address, request_timeout_seconds=PATIENCE_S) as connected,
+    ):
         connected.config.publish("shop.yaml", "pool: 1")
         connected.config.publish("other", "read")
         yield connected
@@ -108,3 +111,55 @@ def test_workers_of_uwsgi_get_changes(options, client, start):
     wait_until(lambda: have(1))
     client.config.publish("shop.yaml", "pool: 2")
     wait_until(lambda: have(2))
+
+
+CELERY = """
+import celery, celery.signals, shop, time
+options = {"data_folder_in": ".", "data_folder_out": ".", "polling_interval": 0.05}
+app = celery.Celery(broker="filesystem://", broker_transport_options=options)
+
+@app.task(name="work")
+def work():
+    with open("pids", "a") as file:
+        print(shop.look()[0], file=file)
+    time.sleep(1)
+    work.delay()
+
+celery.signals.worker_ready.connect(lambda **_: work.delay(), weak=False)
+"""
+RECYCLER = """
+import os, signal, sys, time, shop
+while True:
+    if (pid := os.fork()) == 0:
+        with open("pids", "a") as file:
+            print(shop.look()[0], file=file)
+        time.sleep(1)
+        os.kill(os.getpid(), signal.SIGKILL) if "crash" in sys.argv and shop.settings.value["pool"] == 2 else sys.exit()
+    os.waitpid(pid, 0)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("command", "is_harmless"),
+    [
+        ("recycler", True),
+        ("recycler crash", False),
+        pytest.param("celery -A tasks worker --concurrency 1 --max-tasks-per-child 1", True, marks=pytest.mark.slow),
+    ],
+)
+def test_only_crashing_workers_take_a_rollout_back(command, is_harmless, client, start, tmp_path):
+    def count_workers():
+        return len(set(pids.read_text().split()))
+
+    (tmp_path / "recycler.py").write_text(RECYCLER)
+    (tmp_path / "tasks.py").write_text(CELERY)
+    (pids := tmp_path / "pids").touch()
+    start(sys.executable, "-m", *command.split())
+    wait_until(lambda: count_workers() > 1)
+    change = client.config.set("shop.yaml", "pool: 2", steps=nacos_core.Steps([100], pause_seconds=8))
+    before = count_workers()
+    with nullcontext() if is_harmless else pytest.raises(nacos_core.ChangeFailed):
+        client.changes.wait(change, timeout_seconds=PATIENCE_S)
+    assert client.config.get("shop.yaml").text == f"pool: {1 + is_harmless}"
+    assert count_workers() > before + 1 or not is_harmless

@@ -38,6 +38,8 @@ class ClientReport(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """It came over gRPC, so ``client`` is the id of a listener."""
     process: str = ""
     """Over gRPC: a name that the client keeps from one connection to the next."""
+    is_last: bool = False
+    """Its program is ending in order."""
 
 
 class ClientReports:

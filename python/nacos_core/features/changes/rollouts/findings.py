@@ -62,7 +62,8 @@ class Findings:
         self._are_instances_known = not self._silent_mask and not is_recovering
         self._earlier_sick = set(rollout.sick)
         self._rejections = survey.rejections
-        pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in rollout.baseline.addresses]
+        baseline = (_omit_recycled(each, survey.recycled) for each in rollout.baseline.addresses)
+        pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in baseline]
         have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
         self._may_still_return = is_recovering or not have_returned
         current_count = sum(each.current_count for each in survey.addresses.values())
@@ -203,6 +204,15 @@ def is_clearly_worse(failed_count: int, count: int, share: float, tolerance_perc
 
 def _count_accepted(count: int, share: float, tolerance_percent: int) -> float:
     return count * (share + tolerance_percent / 100) + 1e-9  # for rounding errors
+
+
+def _omit_recycled(old: Address, recycled: Container[int]) -> Address:
+    """Return an address of the baseline without the workers that their server has replaced."""
+    kept = [each for each in old.connections if each not in recycled]
+    if not (count := len(old.connections) - len(kept)):
+        return old
+    listeners_count, current_count = old.listeners_count - count, max(old.current_count - count, 0)
+    return msgspec.structs.replace(old, connections=kept, listeners_count=listeners_count, current_count=current_count)
 
 
 def _is_gone(old: Address, new: Address) -> bool:

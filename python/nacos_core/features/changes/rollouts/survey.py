@@ -81,6 +81,8 @@ class Report(msgspec.Struct, array_like=True):
     """For each configuration of the rollout."""
     trying: set[str] = set()
     """Addresses whose ``sync`` gets the new version, and has neither applied nor rejected it yet."""
+    departures: set[tuple[str, str, int]] = set()
+    """Clients of the baseline that have applied their version and ended in order: address, application, connection."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -107,6 +109,8 @@ class Survey(msgspec.Struct, frozen=True):
     vacated: frozenset[str] = frozenset()
     """Ids of the members that have been down for longer than their clients need to move."""
     cohorts: list[Cohort] = []
+    recycled: frozenset[int] = frozenset()
+    """The connections of those ``Report.departures`` whose application still listens at their address."""
 
     def with_cohorts(self, keys: Sequence[Key], reports: Mapping[str, Report], ports: Ports) -> Survey:
         """Return the survey with the cohorts of the configurations that its reports are about."""
@@ -146,6 +150,11 @@ def checksum_of(connection_id: str) -> int:
     return zlib.crc32(connection_id.encode())
 
 
+def name_application(name: str | None) -> str:
+    """Return the name that a client has given, or an empty text for a placeholder."""
+    return "" if name in ("unknown", "-") else name or ""
+
+
 def group_listeners(
     group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str]
 ) -> tuple[list[Address], list[list[Listener]]]:
@@ -171,7 +180,7 @@ def group_listeners(
             client = it.client_ip, it.client_id or polls_counts[it.client_ip]
             if it.gray_name in (None, RELEASE):
                 are_current[client] = are_current.get(client) is not False and it.md5 == it.current_md5
-                listeners[-1].append((it.client_ip, "" if it.app_name in ("unknown", "-") else it.app_name or ""))
+                listeners[-1].append((it.client_ip, name_application(it.app_name)))
             else:
                 are_current.setdefault(client, None)
     for (ip, client_id), is_current in are_current.items():
@@ -194,6 +203,7 @@ def combine(
     """Return the survey of these reports. ``members`` has the addresses of all members; both are by member id."""
     silent = {each: address for each, address in members.items() if each not in reports}
     united = _unite(reports.values())
+    listening = {listener for report in reports.values() for found in report.listeners for listener in found}
     return Survey(
         members={each: report.incarnation for each, report in reports.items()},
         addresses=_merge(reports.values(), united.aliases, healthy_counts),
@@ -207,6 +217,7 @@ def combine(
         trying=united.trying,
         applied=united.applied,
         rejections=united.rejections,
+        recycled=frozenset(connection for ip, name, connection in united.departures if (ip, name) in listening),
     )
 
 
@@ -219,6 +230,7 @@ def _unite(reports: Iterable[Report]) -> Report:
         united.aliases |= each.aliases
         united.readers |= each.readers
         united.trying |= each.trying
+        united.departures |= each.departures
         united.applied |= each.applied
         united.rejections |= each.rejections
     return united

@@ -79,6 +79,7 @@ class ReportedVersions(GrpcParameters):
     client_name: str = ""
     reports: tuple[ReportedVersion, ...] = ()
     file: FileState | None = None
+    is_last: bool = False
 
 
 @grpc_endpoint("ConfigReportRequest", "ConfigReportResponse", access="permission")
@@ -97,7 +98,8 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
         key, outcome = (namespace_of(asked.tenant), each.group, each.data_id), _read_outcome(each.outcome)
         check_key(*key)
         md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else each.warning
-        checked.append((key, ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name)))
+        report = ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name, asked.is_last)
+        checked.append((key, report))
     permitted = [(key, report) for key, report in checked if passes(context, request, "r", "config", key)]
     if asked.file:
         _report_file(call, asked.file, namespace_of(asked.tenant), application)

@@ -10,7 +10,13 @@ from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.rollouts.notes import Notes, RoundNotes
 from nacos_core.features.changes.rollouts.state import Rollout, Rollouts
-from nacos_core.features.changes.rollouts.survey import ADDRESS_CHARACTERS_MAX, Report, checksum_of, group_listeners
+from nacos_core.features.changes.rollouts.survey import (
+    ADDRESS_CHARACTERS_MAX,
+    Report,
+    checksum_of,
+    group_listeners,
+    name_application,
+)
 from nacos_core.features.config.receivers import read_clients
 from nacos_core.features.config.reports import ClientReport, ClientReports
 from nacos_core.features.naming.file_reports import FileReports
@@ -61,7 +67,7 @@ class Reporter:
         if any(each.current_count < each.listeners_count for each in report.addresses):
             await context.background.for_each(keys, context.clients.remind_listeners)
         self._update_notes()
-        await self._add_readers(report, rollout, notes)
+        await self._add_readers(report, rollout, notes, await self._add_departures(report, rollout, keys))
         for each in keys:
             await self._add_outcomes(report, rollout, each)
         self._notes.note_running(now := trio.current_time())  # a pause may have begun during this report
@@ -81,7 +87,21 @@ class Reporter:
         )
         return Report(round, context.cluster.incarnation, addresses, await self._find_aliases(), listeners=listeners)
 
-    async def _add_readers(self, report: Report, rollout: Rollout, notes: RoundNotes) -> None:
+    async def _add_departures(self, report: Report, rollout: Rollout, keys: list[Key]) -> set[str]:
+        """Add ``Report.departures``. Return the ids of all connections that have ended so, also of later clients."""
+        known, departed = {it for each in rollout.baseline.addresses for it in each.connections}, set[str]()
+
+        def add(each: ClientReport) -> None:
+            if each.is_last and each.outcome == "applied":
+                departed.add(each.client)
+                if (connection := checksum_of(each.client)) in known:
+                    report.departures.add((each.ip, name_application(each.application), connection))
+
+        for key in keys:
+            await self._context.background.for_each(self._context.own(ClientReports).find(key), add)
+        return departed
+
+    async def _add_readers(self, report: Report, rollout: Rollout, notes: RoundNotes, departed: set[str]) -> None:
         """Add the clients that have got the new version, but are not in the baseline."""
         known_ips = {each.ip for each in rollout.baseline.addresses}
         listening = {each.ip for each in report.addresses if each.listeners_count}
@@ -93,7 +113,7 @@ class Reporter:
             ip, connection_id = reader
             if ip not in known_ips and ip not in listening:
                 report.readers.add(ip)
-            is_new = connection_id and checksum_of(connection_id) not in connections
+            is_new = connection_id and checksum_of(connection_id) not in connections and connection_id not in departed
             if is_new and self._context.hub.naming.client_summary(connection_id) is None:
                 deaths[ip] += 1
 
