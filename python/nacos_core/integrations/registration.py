@@ -170,7 +170,7 @@ class Registered:
             with self._signalling:
                 if signal.getsignal(_STOP_SIGNAL) is self._previous:
                     return
-                _repeat_signal()
+                PLATFORM.signal_main_thread(_STOP_SIGNAL)
             threading.Event().wait(_WAKE_SECONDS)
 
     def _finish(self) -> None:
@@ -191,11 +191,3 @@ class Registered:
 
 def _do_nothing() -> None:
     pass
-
-
-def _repeat_signal() -> None:
-    """Run the handler again. On Unix, only a signal to the process interrupts a wait of the main thread."""
-    if _STOP_SIGNAL == signal.SIGTERM:
-        os.kill(os.getpid(), _STOP_SIGNAL)
-    else:
-        signal.raise_signal(_STOP_SIGNAL)

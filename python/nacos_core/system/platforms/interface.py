@@ -213,6 +213,10 @@ class Platform(ABC):
     def open_signal_receiver(self, *more: signal.Signals) -> AbstractContextManager[AsyncIterator[int]]:
         """Receive the ``stop_signals``, and further ones, in the event loop of a command."""
 
+    def signal_main_thread(self, number: int) -> None:
+        """Make the main thread run its handler of a signal. Any thread may call this."""
+        signal.raise_signal(number)
+
     def read_given_environment(self) -> dict[str, str]:
         """Return the variables of this process, without those that Python has set at its start."""
         return dict(os.environ)

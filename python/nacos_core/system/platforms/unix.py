@@ -193,6 +193,9 @@ class Unix(Platform):
             return os.getpgid(child.pid) == os.getpgrp()
         return False
 
+    def signal_main_thread(self, number: int) -> None:
+        os.kill(os.getpid(), number)  # a signal to the calling thread would not interrupt a wait of the main thread
+
     def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
         if child.returncode is None:
             with suppress(ProcessLookupError):
