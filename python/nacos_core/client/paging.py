@@ -42,7 +42,8 @@ class Listing(NamedTuple):
 
 
 CONFIGS: Final = Listing("configurations", ("namespaceId", "tenant", "groupName", "group", "dataId"))
-ACCOUNTS: Final = Listing("accounts", ("username", "role", "resource", "action"))
+ACCOUNTS: Final = Listing("accounts", ("username", "name", "role", "resource", "action"))
+"""Users, bindings of roles, permissions, and access tokens, which have a ``name``."""
 RESOURCES: Final = Listing("AI resources", ("resourceType", "name"))
 
 
