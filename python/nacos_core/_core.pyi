@@ -975,6 +975,8 @@ class History:
     def load(self, batch: bytes) -> None:
         """Add a batch of an earlier run, before the first event of this one. Raise ValueError if it is invalid."""
     def begin(self, now_ms: int) -> None:
+        """Note that this node is new: its events are complete, and it knows the callers from now on."""
+    def note_loss(self, now_ms: int) -> None:
         """Note that the history is complete only from now on."""
     def save(self) -> bytes:
         """Return the whole history as one batch."""

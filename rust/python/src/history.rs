@@ -31,6 +31,10 @@ impl History {
         self.lock().registry_mut().history_mut().begin(now_ms);
     }
 
+    fn note_loss(&self, now_ms: u64) {
+        self.lock().registry_mut().history_mut().note_loss(now_ms);
+    }
+
     fn save<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
         PyBytes::new(py, &self.lock().registry().history().save())
     }

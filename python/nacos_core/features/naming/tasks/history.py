@@ -48,7 +48,9 @@ class HistoryKeeper(Journal):
         self._logged_count = 0
         self._unlogged_count = 0
         if not self.read(self._history.load):
-            self._history.begin(host.wall_clock())
+            log = host.raft.replica.log
+            is_new = not log.snapshot_index and log.last_index <= 1  # a founder has written its configuration
+            (self._history.begin if is_new else self._history.note_loss)(host.wall_clock())
         self._answer_members()
 
     def list_content(self) -> Iterator[bytes]:

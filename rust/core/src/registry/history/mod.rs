@@ -67,8 +67,13 @@ impl<'a> FoundEvents<'a> {
 }
 
 impl History {
-    /// Note that the history is complete only from now on: it is new, or a part of it is lost.
+    /// Note that this node is new. It has missed no event, but its services may have had callers elsewhere.
     pub fn begin(&mut self, now_ms: u64) {
+        self.sightings.complete_since_ms = now_ms;
+    }
+
+    /// Note that the history is complete only from now on, because an earlier part is lost.
+    pub fn note_loss(&mut self, now_ms: u64) {
         (self.events.complete_since_ms, self.sightings.complete_since_ms) = (now_ms, now_ms);
     }
 
