@@ -160,7 +160,12 @@ CASES = [
     in_json(login_report.SETTING_TOPIC, "administrator-setting", ("f", '"f"'), (False, "false")),
     in_json(login_report.FORMER_TOPIC, "administrator-former", ("f", '"f"'), (True, "true")),
     in_json(revocations.APPLIED_TOPIC, "has-applied", (7, "7"), (False, "false")),
-    in_json(lost_instances.ENDANGERED_TOPIC, "endangered-services", (None, "null"), (([KEY], []), f"[{JSON_KEYS},[]]")),
+    in_json(
+        lost_instances.ENDANGERED_TOPIC,
+        "endangered-services",
+        (lost_instances.Revoked({"u"}, {"r"}, True), '[["u"],["r"],true,false]'),
+        (lost_instances.Endangered([KEY], [], []), f"[{JSON_KEYS},[],[]]"),
+    ),
     in_json(protection.AUTHENTICATION_TOPIC, "has-authentication", (None, "null"), (False, "false")),
     in_json(
         login_report.LOGINS_TOPIC,

@@ -34,7 +34,7 @@ _CAUSES: Final = {
     "key": "the signing key has changed",
     "expired": "the login has expired",
     "disabled": "the user is disabled",
-    "access-token": "the access token has expired",
+    "access-token": "the access token has expired or was removed",
     "login": "no valid login",
     "permission": "no right to write the service",
     "refused": "connection refused",

@@ -5,7 +5,7 @@ export const t = textsOf({
   andMore: ["{name} and {count} more", "{name} 及另外 {count} 项"],
   arrived: ["Arrived", "加入"],
   between: ["{first} to {last}", "{first}至 {last}"],
-  causeAccessToken: ["the access token has expired", "访问令牌已过期"],
+  causeAccessToken: ["the access token has expired or was removed", "访问令牌已过期或已删除"],
   causeClosed: ["closed without an answer", "连接关闭且无响应"],
   causeDisabled: ["the user is disabled", "用户已禁用"],
   causeExpired: ["the login has expired", "登录已过期"],

@@ -61,6 +61,11 @@ def create_secret(random_bytes: Callable[[int], bytes]) -> str:
     return _SECRET_PREFIX + base64.urlsafe_b64encode(random_bytes(_SECRET_BYTES)).rstrip(b"=").decode()
 
 
+def is_secret(text: str) -> bool:
+    """Return whether a text has the form of the secret of an access token."""
+    return text.startswith(_SECRET_PREFIX)
+
+
 def digest_of(secret: str) -> bytes:
     """Return the digest that is stored for a secret."""
     return hashlib.sha256(secret.encode("utf-8", "surrogatepass")).digest()
@@ -73,6 +78,8 @@ class AccessTokens:
         self._hub = hub
         self._by_name: dict[str, AccessToken] = {}
         self._by_digest: dict[bytes, AccessToken] = {}
+        self._removed: dict[bytes, AccessToken] = {}
+        """The latest removed tokens by digest, so that reports can name them. It is not part of the state."""
         self._ended: set[str] = set()
         """Users of the expired tokens that the core knows to be expired."""
         self._seen_ms: dict[str, int] = {}
@@ -85,6 +92,12 @@ class AccessTokens:
     def find(self, secret: str) -> AccessToken | None:
         """Return the token with this secret, which may be expired."""
         return self._by_digest.get(digest_of(secret))
+
+    def find_removed(self, secret: str, now_ms: int) -> AccessToken | None:
+        """Return the removed token with this secret, if it is remembered. It ends no later than the first call."""
+        if (found := self._removed.get(digest_of(secret))) is not None and not found.is_expired(now_ms):
+            self._removed[found.digest] = found = msgspec.structs.replace(found, expires_ms=now_ms)
+        return found
 
     def note_use(self, token: AccessToken, now_ms: int) -> None:
         """Remember that a program has sent a token to this member."""
@@ -145,6 +158,9 @@ class AccessTokens:
         removed = self._by_name.pop(name, None)
         if removed is not None:
             del self._by_digest[removed.digest]
+            self._removed[removed.digest] = removed
+            if len(self._removed) > ACCESS_TOKENS_COUNT_MAX:
+                del self._removed[next(iter(self._removed))]
             self._seen_ms.pop(name, None)
             self._ended.discard(removed.user)
             self._hub.access.remove_user(removed.user)

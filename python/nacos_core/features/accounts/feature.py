@@ -63,9 +63,7 @@ def _open(host: Host) -> None:
     host.context.cluster_query.answer(SETTING_TOPIC, password.differs)
     host.context.cluster_query.answer(FORMER_TOPIC, password.has_former)
     host.context.cluster_query.answer(revocations.APPLIED_TOPIC, partial(revocations.tell_applied, host))
-    host.context.cluster_query.answer(
-        lost_instances.ENDANGERED_TOPIC, partial(lost_instances.list_endangered, host.context)
-    )
+    host.context.cluster_query.answer(lost_instances.ENDANGERED_TOPIC, lost_instances.Losses(host.context).find)
     host.context.cluster_query.answer(AUTHENTICATION_TOPIC, lambda _: bool(host.settings.auth))
     host.context.standing.sources.append(host.keep(Protection(host)).list_troubles)
 
@@ -87,8 +85,9 @@ async def _start(host: Host) -> None:
 def _steps(host: Host) -> Iterator[Step]:
     if host.settings.auth:
         yield Step("receipt", None, warn=partial(rotation.warn_of_cut_off, host.context))
-        yield Step("receipt", None, warn=partial(lost_instances.warn_of_lost_instances, host.context))
         yield Step("receipt", None, warn=partial(revocations.warn_of_unreached, host))
+        # The step before has waited until the members have applied the command.
+        yield Step("receipt", None, warn=partial(lost_instances.warn_of_lost_instances, host.context))
 
 
 def _metrics(context: Context) -> Iterator[Family]:

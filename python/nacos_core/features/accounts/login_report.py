@@ -22,7 +22,7 @@ _TEXTS: Final[Mapping[EndCause | str, str]] = {
     "password": "its user has a new password: restart it with that one",
     "key": "its token has a retired signing key, or that of another cluster: restart it",
     "disabled": "its user is disabled: enable the user or give it another one, and restart it",
-    "access-token": "its access token has expired: restart it with a new one",
+    "access-token": "its access token has expired or was removed: restart it with a new one",
 }
 
 

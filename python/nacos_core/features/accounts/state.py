@@ -124,6 +124,8 @@ class Accounts:
         self.administrator: Administrator | None = None
         self._users: dict[str, _User] = {}
         self._roles: dict[str, _Role] = {}
+        self._removed_role: tuple[str, set[str]] = "", set()
+        """The role that was removed last, with its users and tokens. Only warnings use it."""
         self.disabled: set[str] = set()
         """Users that cannot log in."""
         self.old_passwords: dict[str, OldPassword] = {}
@@ -252,6 +254,11 @@ class Accounts:
         """Return whether this user or access token has one of these roles."""
         own = {ADMINISTRATOR_ROLE} if self.is_first_administrator(user) else self._roles_of(user)
         return not own.isdisjoint(roles)
+
+    def has_or_had_role(self, user: str, role: str) -> bool:
+        """Return whether this user or access token has a role, or had it until its removal just now."""
+        removed, users = self._removed_role
+        return self.has_any_role(user, [role]) or (role == removed and user in users)
 
     def may_read_all(self, user: str) -> bool:
         """Return whether this user or access token may read everything, including administrative data."""
@@ -468,6 +475,7 @@ class Accounts:
             self._users[each].roles.remove(role)
             self._sync_user(each)
         if not user:
+            self._removed_role = role, users | {each.user for each in self.tokens if each.role == role}
             found.permissions.clear()
             found.networks = ""
             self.tokens.remove_role(role)

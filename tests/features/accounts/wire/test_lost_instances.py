@@ -69,6 +69,82 @@ def test_revocation_names_the_service_and_history_the_cause(node, commands, comm
     assert commands.ok("naming", "history", "orders").count(f"heartbeats refused: {cause}") == 2
 
 
+@pytest.mark.parametrize(
+    ("command", "cause"), [("password", "the password has changed"), ("disable", "the user is disabled")]
+)
+def test_heartbeats_with_a_password_have_the_cause(node, commands, command, cause):
+    """The Node.js client never logs in."""
+    fields = {"serviceName": "orders", "beat": json.dumps(ADDRESS), "username": "shop", "password": PASSWORD}
+    assert call_http(node.port, "PUT", f"{INSTANCE}/beat", fields).status == 200
+    assert "orders will leave" in commands.run("user", command, "shop").err
+    assert call_http(node.port, "PUT", f"{INSTANCE}/beat", fields).status == 403
+    node.advance(seconds=35)
+    assert commands.ok("naming", "history", "orders").count(f"heartbeats refused: {cause}") == 2
+
+
+def add_token(commands, name, role="role-shop"):
+    return commands.ok("token", "add", name, "--role", role, "--days", 90).strip()
+
+
+def test_removed_token_is_named_by_history_and_status(node, commands):
+    token = add_token(commands, "job")
+    register(node, "orders", token)
+    assert "orders will leave" in commands.run("token", "remove", "job").err
+    assert beat(node, "orders", token) == 403
+    node.advance(seconds=35)
+    assert commands.ok("naming", "history", "orders").count("the access token has expired or was removed") == 2
+    status = commands.run("status").out
+    assert "token job" in status
+    assert "its access token has expired or was removed" in status
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("user", "disable", "shop"),
+        ("user", "password", "shop"),
+        ("signing-key", "rotate", "--now", "--yes"),
+        ("role", "remove", "role-shop", "shop"),
+        ("role", "remove", "role-shop", "--all-users"),
+    ],
+)
+def test_warning_leaves_out_the_services_of_earlier_commands(node, commands, command):
+    token = add_token(commands, "job", "ROLE_ADMIN")
+    register(node, "prices", token)
+    register(node, "orders", log_in(node.port, "shop", PASSWORD))
+    with GrpcConnection(node.grpc_port) as client:
+        register_over_grpc(client, token, "stock")
+        first = commands.run("token", "remove", "job").err
+        second = commands.run(*command).err
+    assert "of public/DEFAULT_GROUP/prices will leave" in first
+    assert "of public/DEFAULT_GROUP/stock have left" in first
+    assert "of public/DEFAULT_GROUP/orders will leave" in second
+    assert "stock" not in second
+
+
+def register_over_grpc(client, token, service="orders"):
+    client.set_up()
+    request = {**KEY, "serviceName": service, "type": "registerInstance", "instance": instance("10.0.0.1")}
+    assert client.call("InstanceRequest", request, {"accessToken": token}).body["resultCode"] == 200
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("user", "password", "shop"),
+        ("signing-key", "rotate", "--now", "--yes"),
+        ("role", "remove", "role-shop", "shop"),
+        ("role", "remove", "role-shop", "--all-users"),
+    ],
+)
+def test_revocation_names_services_that_cannot_reconnect(node, commands, command):
+    with GrpcConnection(node.grpc_port) as other, GrpcConnection(node.grpc_port) as client:
+        register_over_grpc(other, add_token(commands, "job", "ROLE_ADMIN"), "prices")
+        register_over_grpc(client, log_in(node.port, "shop", PASSWORD))
+        done = commands.run(*command)
+        assert "instances of public/DEFAULT_GROUP/orders stay only until their clients reconnect" in done.err, done
+
+
 def test_refusal_before_an_accepted_heartbeat_is_forgotten(node, commands):
     token = log_in(node.port, "shop", PASSWORD)
     register(node, "orders", token)
@@ -81,15 +157,14 @@ def test_refusal_before_an_accepted_heartbeat_is_forgotten(node, commands):
 
 def test_planned_rotation_names_no_service(node, commands):
     register(node, "orders", log_in(node.port, "shop", PASSWORD))
-    assert "instances" not in commands.run("user", "rotate", "shop").err
+    with GrpcConnection(node.grpc_port) as client:
+        register_over_grpc(client, log_in(node.port, "shop", PASSWORD), "prices")
+        assert "instances" not in commands.run("user", "rotate", "shop").err
 
 
 def test_disabling_names_the_services_of_closed_connections(node, commands):
     with GrpcConnection(node.grpc_port) as client:
-        client.set_up()
-        request = {**KEY, "type": "registerInstance", "instance": instance("10.0.0.1")}
-        answer = client.call("InstanceRequest", request, {"accessToken": log_in(node.port, "shop", PASSWORD)})
-        assert answer.body["resultCode"] == 200
+        register_over_grpc(client, log_in(node.port, "shop", PASSWORD))
         assert "instances of public/DEFAULT_GROUP/orders have left" in commands.run("user", "disable", "shop").err
 
 

@@ -14,7 +14,7 @@ import trio
 from nacos_core import _core, limits
 from nacos_core._core import GrpcRequest, HttpRequest, Hub
 from nacos_core.errors import NotReady
-from nacos_core.features.accounts.access_tokens import AccessToken, digest_of
+from nacos_core.features.accounts.access_tokens import digest_of, is_secret
 from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
 from nacos_core.features.accounts.commands import EndSession
 from nacos_core.features.accounts.identity import ACCOUNT_PATHS, Identity, Password, Token, read_identity
@@ -159,7 +159,12 @@ class Authenticator:
 
     def find_end_cause(self, request: HttpRequest) -> str | None:
         """See ``Guard``."""
-        login = self._recognize(_identity(request, request.parameters))
+        identity = _identity(request, request.parameters)
+        if is_secret(_read_secret(identity)):
+            return "access-token"
+        login = self._recognize(identity)
+        if isinstance(identity, Password) and self.accounts.password_hash(identity.user) is not None:
+            login = Login(identity.user, fingerprint=_GONE)  # former passwords are not kept, so any wrong one counts
         return login and self.accounts.judge(login, self._wall_clock()).cause
 
     def build_end_session(self, request: HttpRequest) -> EndSession:
@@ -188,7 +193,7 @@ class Authenticator:
             self._note_use(request, login, Use(expires_ms=expires_ms))
             proceed(login.user)
 
-        access_token = self._find_access_token(identity)
+        access_token = self.accounts.tokens.find(_read_secret(identity))
         if access_token is not None:
             self.accounts.tokens.note_use(access_token, self._wall_clock())
             if access_token.is_expired(self._wall_clock()):
@@ -270,7 +275,8 @@ class Authenticator:
 
     def _recognize(self, identity: Identity) -> Login | None:
         """Return the login of a refused token. Only reports may use it: without its key, its content is a claim."""
-        if (access_token := self._find_access_token(identity)) is not None:
+        access_tokens, secret = self.accounts.tokens, _read_secret(identity)
+        if access_token := access_tokens.find(secret) or access_tokens.find_removed(secret, self._wall_clock()):
             return Login(access_token.user, expired_ms=access_token.expires_ms)
         if not isinstance(identity, Token) or (claims := read_claims(identity.text)) is None:
             return None
@@ -444,18 +450,19 @@ class Authenticator:
             else:
                 waiter.right(login)
 
-    def _find_access_token(self, identity: Identity) -> AccessToken | None:
-        """Return the access token that a request carries, as a token or as the password of any user."""
-        match identity:
-            case Token(secret) | Password(_, secret):
-                return self.accounts.tokens.find(secret)
-            case None:
-                return None
-
     def _proceed(self, request: HttpRequest | GrpcRequest, user: str, *, is_open: bool = False) -> None:
         if user and not is_open and not request.is_from_tool:
             self._hub.access.note_first_use(name_subject(request, LOGIN, user=user), self._wall_clock())
         self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock(), is_open=is_open)
+
+
+def _read_secret(identity: Identity) -> str:
+    """Return the text that may be an access token: a token, or the password of any user."""
+    match identity:
+        case Token(secret) | Password(_, secret):
+            return secret
+        case None:
+            return ""
 
 
 def _is_http_application(request: HttpRequest | GrpcRequest) -> bool:
