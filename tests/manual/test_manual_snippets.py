@@ -26,7 +26,7 @@ PAGES = [ROOT / "README.md", *(page for each in PATTERNS for page in sorted((ROO
 TEXT = "\n".join(page.read_text("utf-8") for page in PAGES)
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 SPANS = re.findall(r"`([^`]+)`", BLOCK.sub("", TEXT))
-OPTIONS_OF_GUNICORN = {"--preload"}
+OPTIONS_OF_WEB_SERVERS = {"--preload", "--py-call-uwsgi-fork-hooks"}
 
 
 def list_blocks(language: str) -> list[str]:
@@ -48,7 +48,7 @@ def test_options_in_sentences_exist() -> None:
     parameters = [each for _, command in list_commands() for each in command.params]
     known = {name for each in parameters for name in (*each.opts, *each.secondary_opts)} | {"--help"}
     named = {span.split()[0] for span in SPANS if re.match(r"--\w", span)}
-    assert named - known == OPTIONS_OF_GUNICORN
+    assert named - known == OPTIONS_OF_WEB_SERVERS
 
 
 def test_installed_extras_and_files_exist() -> None:

@@ -185,9 +185,11 @@ def test_imported_packages_are_declared() -> None:
     statements = r"^\s*(?:from (\w+)[\w.]* import |import (\w+)[\w.]*(?: as \w+)?(?:  #.*)?$)"
     pattern = re.compile(rf'{statements}|import_module\("(\w+)', re.MULTILINE)
     found = (pattern.findall(path.read_text()) for path in (ROOT / "python").rglob("*.py"))
-    imported = {"".join(groups) for groups in chain(*found)} - sys.stdlib_module_names - {"nacos_core", "gevent"}
+    imported = (
+        {"".join(groups) for groups in chain(*found)} - sys.stdlib_module_names - {"nacos_core", "gevent", "uwsgi"}
+    )
     renamed = {"dns": "dnspython", "dotenv": "python-dotenv", "ldap": "python-ldap", "yaml": "pyyaml"}
-    renamed["opentelemetry"] = "opentelemetry-api"
+    renamed |= {"grpc": "grpcio", "opentelemetry": "opentelemetry-api"}
     assert {"httpcore2", "trio"} <= imported
     assert {renamed.get(each, each.replace("_", "-")) for each in imported} - declared == set()
 

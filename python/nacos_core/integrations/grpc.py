@@ -171,7 +171,7 @@ def _close_idle(channel: Any) -> None:
 
 
 class AsyncServiceChannel(_Methods, grpc.aio.Channel):
-    """The same for ``grpc.aio``. Create it in the event loop. The client may be blocking or asynchronous."""
+    """The same for ``grpc.aio``, in the event loop of its first call. The client may be blocking or asynchronous."""
 
     def __init__(
         self,
@@ -218,6 +218,9 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
         await self.close()
 
     def _create(self, method: _Method) -> Any:
+        return lambda *arguments, **named: self._bind(method)(*arguments, **named)  # at import there is no loop yet
+
+    def _bind(self, method: _Method) -> Any:
         """Return a method of a channel that never connects. Its interceptor gives gRPC's own objects to the caller."""
         if method not in self._methods:
 

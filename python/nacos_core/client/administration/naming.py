@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from copy import copy
 from datetime import datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 import msgspec
@@ -19,7 +19,9 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances, Weights
+
+if TYPE_CHECKING:
+    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances, Weights
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000
@@ -131,6 +133,8 @@ class Services(NamingClient):
 
     async def weights(self, service: str, *, group: str = DEFAULT_GROUP) -> Weights:
         """Return the weight of each instance, whether an operator has set it, and its share of the calls."""
+        from nacos_core.results.naming import Weights
+
         return await self._session.remote.get(f"{_PATH}/weights", Weights, **self._name(service, group))
 
     @submittable

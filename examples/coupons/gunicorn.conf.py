@@ -1,0 +1,3 @@
+from nacos_core.integrations.gunicorn import register
+
+when_ready = register("templates")

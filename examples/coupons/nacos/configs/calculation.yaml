@@ -1,0 +1,1 @@
+discount_max: 50.00

@@ -1,0 +1,2 @@
+engine: django.db.backends.sqlite3
+name: coupons.sqlite3

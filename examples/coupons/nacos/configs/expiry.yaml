@@ -1,0 +1,1 @@
+interval_seconds: 60
