@@ -32,7 +32,7 @@ class Database:
             trial.connect()
 
 
-client = nacos_core.connect(application="templates")
+client = nacos_core.connect(application="templates", cache="nacos-cache")
 django.conf.settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["templates"])
 database = client.config.live("database.yaml", Database, check=Database.log_in)  # a wrong password is rejected
 django.conf.settings.DATABASES = {"default": follow(database, Database.describe)}

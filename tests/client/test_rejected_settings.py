@@ -10,6 +10,7 @@ import pytest
 
 import nacos_core
 from nacos_core import InvalidSettings, SettingsError
+from nacos_core.client import live
 from support import stopped
 from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
@@ -118,3 +119,24 @@ def test_value_reaches_the_cache_if_on_change_ends_the_client(server, tmp_path) 
         changes.get(timeout=PATIENCE_S)
     with nacos_core.connect(closed_address(), cache=tmp_path, **OFFLINE) as client:
         assert client.config.live(NAME, Database).value.password == "second"
+
+
+def test_worker_starts_with_a_checked_version_while_its_database_is_down(server, tmp_path) -> None:
+    with nacos_core.connect(server.address, cache=tmp_path) as client:
+        client.config.live(NAME, Database, check=log_in).close()
+        assert client.config.live(NAME, Database, check=lambda _: False).value.password == "first"
+        server.config.publish(NAME, "password: second")
+        settings = client.config.live(NAME, Database, check=lambda _: False)
+        assert (settings.value.password, "check returned False" in str(settings.error)) == ("first", True)
+
+
+def test_rejected_version_is_applied_once_it_passes_the_check(server, monkeypatch) -> None:
+    monkeypatch.setattr(live, "_RETRY_SECONDS", 0.01)
+    accepted, errors = {"first"}, []
+    with nacos_core.connect(server.address) as client:
+        settings = client.config.live(NAME, Database, check=lambda it: it.password in accepted, on_error=errors.append)
+        server.config.publish(NAME, "password: late")
+        wait_until(lambda: errors)
+        accepted.add("late")
+        wait_until(lambda: [each.state for each in client.config.delivery(NAME).clients] == ["applied"])
+        assert (settings.value.password, settings.error, len(errors)) == ("late", None, 1)

@@ -19,6 +19,7 @@ from nacos_core.client.outages import Outages
 from nacos_core.client.processes import Unpicklable
 from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.client.threads import run_sync
+from nacos_core.common.back_off import lengthen
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 
@@ -30,6 +31,10 @@ CLIENT_CALLBACK_SECONDS: Final = 30.0
 """Time after which a callback that has not returned makes its settings stale, because later changes wait for it."""
 
 _CACHE: Final = "live"
+_CHECKED: Final = "checked-settings"
+"""Versions that have passed ``check``. A worker must start with them also while their database is down."""
+_RETRY_SECONDS: Final = 5.0
+_RETRY_SECONDS_MAX: Final = 60.0
 _REJECTED: Final = "rejected"
 """In the cache: the versions that a callback has rejected last, with its name. A start must not take them untried."""
 _CLOSING_SECONDS: Final = 0.5
@@ -83,6 +88,8 @@ class LiveSettings[Value](Unpicklable):
         self._warnings: dict[str, str] = {}
         """About these versions, by their names."""
         self._verdicts: dict[tuple[str, str], Verdict] = {}
+        self._checked: set[str] = set()
+        self._has_check_failed = False
         self._is_closed = False
         self._outages = Outages()
         """Those of the client that reloads the settings."""
@@ -124,6 +131,8 @@ class LiveSettings[Value](Unpicklable):
         """Set the first value: from the servers, or else the last valid one in the cache."""
         failure: InvalidSettings | Unreachable
         refusal, good = None, await self._recall(cache, namespace)
+        if self._check is not None:
+            self._checked = await cache.load(_CHECKED, self._cache_key(namespace), set[str]) or set()
         try:
             self._seen = tuple([await source.get(data_id, group=group) for group, data_id in self._keys])
             for name, config in zip(self._names, self._seen, strict=True):
@@ -186,11 +195,25 @@ class LiveSettings[Value](Unpicklable):
             source._reporter.note(self, key, verdict)
         try:
             with scope, source._follow(self, known) as changes:
-                async for layers in changes:
-                    if not self._is_closed and _identify(layers) != _identify(self._seen):
+                changes, pause_seconds = aiter(changes), 0.0
+                while True:
+                    pause_seconds = lengthen(pause_seconds, first=_RETRY_SECONDS, most=_RETRY_SECONDS_MAX)
+                    with anyio.move_on_after(pause_seconds if self._has_check_failed else None) as pause:
+                        layers = await anext(changes)
+                    if self._is_closed:
+                        continue
+                    if pause.cancelled_caught:
+                        await self._retry(source, cache, namespace)
+                    elif _identify(layers) != _identify(self._seen):
+                        pause_seconds = 0.0
                         await self._reload(source, layers, cache, namespace)
         finally:
             self._forget(source)
+
+    async def _retry(self, source: Source, cache: Cache, namespace: str) -> None:
+        """Try the rejected versions again: a database may have been down, or may have got its password late."""
+        if await self._accept(self._seen, self._good, cache, namespace, announces=True) is None:
+            self._judge(source, range(len(self._seen)), None)
 
     async def _reload(self, source: Source, layers: Layers, cache: Cache, namespace: str) -> None:
         accepting = self._accept(layers, self._good, cache, namespace, announces=True)
@@ -207,8 +230,11 @@ class LiveSettings[Value](Unpicklable):
     ) -> Refusal | None:
         """Try versions, and keep the result for the next start."""
         refusal, key = await self._try(layers, good, announces=announces), self._cache_key(namespace)
+        self._has_check_failed = refusal is not None and refusal.callback == "check"
         if refusal is None:
             await cache.save(_CACHE, key, layers)
+            if self._check is not None:
+                await cache.save(_CHECKED, key, sorted(self._name_versions(layers)))
             if self._check is not None or (announces and self._on_change is not None):
                 await cache.forget(_REJECTED, key)
         else:
@@ -229,7 +255,8 @@ class LiveSettings[Value](Unpicklable):
         value = built.value
         before = (self.value, self.error) if self._good else None
         is_new = before is None or _differ(value, self.value)
-        if is_new and (refusal := await self._consult("check", self._check, value)):
+        has_passed = before is None and self._name_versions(layers) == self._checked
+        if is_new and not has_passed and (refusal := await self._consult("check", self._check, value)):
             return refusal
         self.value, self.error = value, None  # ``on_change`` may read them
         if is_new and announces and (refusal := await self._consult("on_change", self._on_change, value)):

@@ -128,9 +128,15 @@ def work():
 celery.signals.worker_ready.connect(lambda **_: work.delay(), weak=False)
 """
 RECYCLER = """
-import os, signal, sys, time, shop
+import os, signal, sys, time, nacos_core
+if "late" in sys.argv:  # as without --preload: the master only registers, and no worker listens for a while
+    nacos_core.connect().naming.register("shop", "127.0.0.1", 80)
+else:
+    import shop
 while True:
+    time.sleep("late" in sys.argv)
     if (pid := os.fork()) == 0:
+        import shop
         with open("pids", "a") as file:
             print(shop.look()[0], file=file)
         time.sleep(1)
@@ -144,6 +150,7 @@ while True:
     ("command", "is_harmless"),
     [
         ("recycler", True),
+        ("recycler late", True),
         ("recycler crash", False),
         pytest.param("celery -A tasks worker --concurrency 1 --max-tasks-per-child 1", True, marks=pytest.mark.slow),
     ],

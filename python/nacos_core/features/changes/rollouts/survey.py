@@ -110,7 +110,7 @@ class Survey(msgspec.Struct, frozen=True):
     """Ids of the members that have been down for longer than their clients need to move."""
     cohorts: list[Cohort] = []
     recycled: frozenset[int] = frozenset()
-    """The connections of those ``Report.departures`` whose application still listens at their address."""
+    """The connections of those ``Report.departures`` whose application still listens or serves at their address."""
 
     def with_cohorts(self, keys: Sequence[Key], reports: Mapping[str, Report], ports: Ports) -> Survey:
         """Return the survey with the cohorts of the configurations that its reports are about."""
@@ -203,10 +203,11 @@ def combine(
     """Return the survey of these reports. ``members`` has the addresses of all members; both are by member id."""
     silent = {each: address for each, address in members.items() if each not in reports}
     united = _unite(reports.values())
+    addresses = _merge(reports.values(), united.aliases, healthy_counts)
     listening = {listener for report in reports.values() for found in report.listeners for listener in found}
     return Survey(
         members={each: report.incarnation for each, report in reports.items()},
-        addresses=_merge(reports.values(), united.aliases, healthy_counts),
+        addresses=addresses,
         silent=silent,
         down=frozenset(down & silent.keys()),
         disturbed=frozenset(each for each, report in reports.items() if report.was_disturbed),
@@ -217,7 +218,11 @@ def combine(
         trying=united.trying,
         applied=united.applied,
         rejections=united.rejections,
-        recycled=frozenset(connection for ip, name, connection in united.departures if (ip, name) in listening),
+        recycled=frozenset(
+            connection
+            for ip, name, connection in united.departures
+            if (ip, name) in listening or (ip in addresses and addresses[ip].healthy_count)
+        ),
     )
 
 

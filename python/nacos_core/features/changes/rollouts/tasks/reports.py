@@ -12,6 +12,7 @@ from nacos_core.features.changes.rollouts.notes import Notes, RoundNotes
 from nacos_core.features.changes.rollouts.state import Rollout, Rollouts
 from nacos_core.features.changes.rollouts.survey import (
     ADDRESS_CHARACTERS_MAX,
+    Address,
     Report,
     checksum_of,
     group_listeners,
@@ -99,6 +100,9 @@ class Reporter:
 
         for key in keys:
             await self._context.background.for_each(self._context.own(ClientReports).find(key), add)
+        vacant = {ip for ip, _, _ in report.departures} - {each.ip for each in report.addresses}
+        # All workers of an address may be starting at once. Its instances must still be counted.
+        report.addresses += [Address(it.ip, it.position) for it in rollout.baseline.addresses if it.ip in vacant]
         return departed
 
     async def _add_readers(self, report: Report, rollout: Rollout, notes: RoundNotes, departed: set[str]) -> None:
