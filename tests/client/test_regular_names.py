@@ -102,7 +102,7 @@ def test_each_documented_error_can_be_imported():
     lists = "\n".join(re.findall(r"^Errors:\n\n((?:.+\n)+)", page, re.MULTILINE))
     names = set(re.findall(r"[\w.]+", " ".join(re.findall(r"^- ([^:\n]+)", lists, re.MULTILINE))))
     assert "ConfigRefused" in names
-    assert names - {*nacos_core.__all__, *dir(builtins)} == {"trio.TooSlowError"}
+    assert names - {*nacos_core.__all__, *dir(builtins)} == {"trio.TooSlowError", "NoInstance"}  # of an integration
 
 
 @pytest.mark.parametrize(

@@ -207,6 +207,7 @@ def test_image_contains_every_extra_of_a_server() -> None:
     always_installed = {"node"}
     assert extras.keys() - set(installed.split(",")) == {
         *always_installed,
+        *("aiohttp", "django", "grpc", "sqlalchemy"),
         "testing",
         "migrate",
         "pydantic",

@@ -26,7 +26,8 @@ def test_contents_are_refused_exactly_if_spring_refuses_them(reasons: list[str])
 
 
 def test_every_refusal_names_a_place_and_no_password(reasons: list[str]) -> None:
-    assert [why for why in reasons if why and (not re.search(r"at line \d+, column \d+$", why) or "unter" in why)] == []
+    place = re.compile(r"at line \d+, column \d+(; line \d+ contains a no-break [\w :]+)?$")
+    assert [why for why in reasons if why and (not place.search(why) or "unter" in why)] == []
 
 
 def test_repeated_key_has_the_line_that_spring_names(reasons: list[str]) -> None:

@@ -262,8 +262,8 @@ def test_only_joining_node_has_cluster_settings() -> None:
 
 
 def test_backup_interval_has_a_unit() -> None:
-    for text, every in (("90s", timedelta(seconds=90)), ("30m", timedelta(minutes=30)), ("1d", timedelta(days=1))):
+    for text, every in (("90s", timedelta(seconds=90)), ("30m", timedelta(minutes=30)), ("1.5d", timedelta(hours=36))):
         assert load({}, {"NACOS_CORE_BACKUP_EVERY": text}).backup_every == every
-    for wrong in ("1", "0h", "1w", "-1h", "1.5h", "1 h", "9999999d"):
+    for wrong in ("1", "0h", "500ms", "-1h", "1 h", "9999999d"):
         with pytest.raises(SettingsError, match=r"NACOS_CORE_BACKUP_EVERY = .* such as 30m, 1h or 1d"):
             load({}, {"NACOS_CORE_BACKUP_EVERY": wrong})

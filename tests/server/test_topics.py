@@ -47,7 +47,8 @@ JSON_KEYS = f"[{JSON_KEY}]"
 PART = history.Part([], 1, 2)
 JSON_PART = '{"events":[],"totalCount":1,"completeSince":2}'
 REPORT = Report(1, 2, [], readers={"b", "c", "a"})
-JSON_REPORT = '[1,2,[],[],false,false,["a","b","c"],{},[],{},[],[]]'
+JSON_REPORT = '[1,2,[],[],false,false,["a","b","c"],{},[],{},[],[],[]]'
+"""0.7.0 ignores its last element, and that of a `ClientReport`."""
 ENTRY = AuditEntry(1, "t", "u", "a", "b", "o")
 JSON_ENTRY = '{"id":1,"time":"t","user":"u","address":"a","action":"b","object":"o"}'
 
@@ -153,7 +154,7 @@ CASES = [
         receivers.REPORTS,
         "config-reports",
         (KEY, JSON_KEY),
-        ([ClientReport("id", "ip", "m", "applied", 1)], '[["id","ip","m","applied",1,"","",false,""]]'),
+        ([ClientReport("id", "ip", "m", "applied", 1)], '[["id","ip","m","applied",1,"","",false,"",false]]'),
     ),
     in_json(audit.REACH_TOPIC, "audit-reach", (None, "null"), (0, "0")),
     in_json(rotation.EXPIRY_TOPIC, "latest-expiry", (None, "null"), (1, "1")),
