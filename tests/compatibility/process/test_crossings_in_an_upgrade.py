@@ -3,6 +3,8 @@
 import sys
 from itertools import count, cycle
 
+import pytest
+
 from compatibility.process import test_rolling_upgrade
 from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, gauge, restart
 from features.changes.list.wire.crossings import OPEN_CHANGES, REFUSED, WRITES, Case, Site
@@ -33,6 +35,7 @@ def cross_some(site, numbers, writes):
     return [each for each in answers if each is not REFUSED]
 
 
+@pytest.mark.confirms("ends-change", "revives-change", "overtaken", "undoes-change")
 def test_members_of_both_versions_have_the_same_digests(cluster_of, tmp_path):
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:
