@@ -187,7 +187,7 @@ class ConfigClient:
         more["encryptedDataKey"] = encrypted_data_key or None
         more["changeMessage"] = message or None
         more["values"] = None if values is None else str(values).lower()
-        if values and await self._requests.is_nacos():  # the question over HTTP needs a right in `public`
+        if values:
             from nacos_core.client.values import require_values
 
             await require_values(self._session.remote.admin)
