@@ -151,7 +151,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         ),
     ),
     "Integrations": (
-        "These names are in `nacos_core.integrations`. See [python.md](python.md) and [calls.md](calls.md).",
+        "These names are in `nacos_core.integrations`. See [python.md](python.md).",
         (
             Entry("httpx.ServiceTransport", httpx.ServiceTransport, is_created=True, hidden=HTTP_METHODS),
             Entry("requests.ServiceAdapter", requests.ServiceAdapter, "adapter", is_created=True, hidden=HTTP_METHODS),
@@ -211,7 +211,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         ),
     ),
     "Administration": (
-        "[administration.md](administration.md) has the rules and the errors that these methods share. "
+        "[client.md](client.md#administration) has the rules and the errors that these methods share. "
         "`Items` is an iterator.",
         (
             Entry(

@@ -82,7 +82,7 @@ TABLES = {
     "cli.md": list_commands,
     "settings.md": list_options,
     "limits.md": list_limits,
-    "history.md": lambda: list_limits("history.md.in"),
+    "changes.md": lambda: list_limits("history.md.in"),
     "metrics.md": list_metrics,
     "troubles.md": list_troubles,
     "routes.md": list_routes,

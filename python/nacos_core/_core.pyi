@@ -520,7 +520,7 @@ class HistoryEvent:
 
 @final
 class GrayView:
-    """A gray release of a config: a version for some of its clients (docs/reference/gray.md)."""
+    """A gray release of a config: a version for some of its clients (docs/reference/rollouts.md)."""
 
     name: str
     priority: int

@@ -33,7 +33,7 @@ FOUND_AT_ONCE_COUNT: Final = 64
 SWITCH_SECONDS: Final = 0.0005
 """How long a worker thread may keep the interpreter lock while the event loop of a node waits for it."""
 
-# Default quotas for configurations (docs/reference/quotas.md, protocol/semantics.md section 4, "Size")
+# Default quotas for configurations (docs/reference/schemas.md, protocol/semantics.md section 4, "Size")
 QUOTA_CLUSTER_COUNT: Final = 100_000
 QUOTA_NAMESPACE_COUNT: Final = 200
 QUOTA_CONTENT_BYTES: Final = 100 * 1024

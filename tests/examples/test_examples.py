@@ -22,7 +22,7 @@ from support.tools import need
 from support.web_applications import serve
 
 ROOT = Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "reference" / "testing-other-languages.md"
+PAGE = ROOT / "docs" / "reference" / "testing.md"
 SHOWN = re.findall(r"^\[`[^`]+`\]\((?:\.\./)+examples/([^)]+)\):\n\n```\w+\n(.*?)^```$", PAGE.read_text(), re.M | re.S)
 ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
 

@@ -20,7 +20,7 @@ PATTERNS = (
     "start/*",
     "guides/*",
     "concepts/*",
-    *(f"reference/{name}" for name in ("console", "deployment", "moving", "python", "spring-files")),
+    *(f"reference/{name}" for name in ("console", "deployment", "moving", "python")),
 )
 PAGES = [ROOT / "README.md", *(page for each in PATTERNS for page in sorted((ROOT / "docs").glob(f"{each}.md")))]
 TEXT = "\n".join(page.read_text("utf-8") for page in PAGES)

@@ -31,7 +31,7 @@ def app(environment, start):
 
 
 def read_recipe(title):
-    section = (ROOT / "docs/reference/recipes.md").read_text().partition(f"## {title}\n")[2].partition("\n## ")[0]
+    section = (ROOT / "docs/reference/embedding.md").read_text().partition(f"# {title}\n")[2].partition("\n##")[0]
     return re.findall(r"^```python\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 

@@ -212,7 +212,7 @@ def test_second_start_points_to_the_recipes(tmp_path):
     with nacos_core.open_node(data=tmp_path) as node:
         for same in ({"data": tmp_path}, {"port": node.http_port}):
             errors = (nacos_core.StartError, nacos_core.LogError)
-            with pytest.raises(errors, match=r"reloader.*docs/reference/recipes\.md$"), nacos_core.open_node(**same):
+            with pytest.raises(errors, match=r"reloader.*docs/reference/embedding\.md$"), nacos_core.open_node(**same):
                 pass
 
 

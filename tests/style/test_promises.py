@@ -7,7 +7,7 @@ import pytest
 
 TESTS = Path(__file__).parents[1]
 PROMISES = re.split(
-    r"^## \d+\. ", (TESTS.parent / "docs" / "reference" / "promises.md").read_text(), flags=re.MULTILINE
+    r"^### \d+\. ", (TESTS.parent / "docs" / "reference" / "clusters.md").read_text(), flags=re.MULTILINE
 )[1:]
 
 

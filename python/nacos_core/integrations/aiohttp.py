@@ -1,4 +1,4 @@
-"""Calls by service name with aiohttp (docs/reference/calls.md)."""
+"""Calls by service name with aiohttp (docs/reference/python.md)."""
 
 from collections.abc import Iterable, Mapping
 

@@ -1,4 +1,4 @@
-"""Calls by service name, for any library: which instance is next, and when to retry (docs/reference/calls.md)."""
+"""Calls by service name, for any library: which instance is next, and when to retry (docs/reference/python.md)."""
 
 import os
 import random

@@ -1,4 +1,4 @@
-"""Calls by service name with grpcio (docs/reference/calls.md).
+"""Calls by service name with grpcio (docs/reference/python.md).
 
 Python cannot give gRPC a resolver or a balancer. So each instance has its own channel, and each call chooses one. It
 connects before it sends, because a status does not tell whether a call has reached its instance.

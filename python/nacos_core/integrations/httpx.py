@@ -1,4 +1,4 @@
-"""Calls by service name with httpx, and with its fork httpx2 (docs/reference/calls.md).
+"""Calls by service name with httpx, and with its fork httpx2 (docs/reference/python.md).
 
 The two have the same names, but share no class. So a request decides which library sends it, and the errors of this
 module belong to both.

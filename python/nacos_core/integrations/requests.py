@@ -1,4 +1,4 @@
-"""Calls by service name with requests (docs/reference/calls.md)."""
+"""Calls by service name with requests (docs/reference/python.md)."""
 
 import ssl
 from collections.abc import Iterable, Mapping

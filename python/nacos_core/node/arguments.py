@@ -21,7 +21,7 @@ _SETTING: Final = re.compile(
 _SWITCHES: Final = {"on": "True", "off": "False"}
 _SECOND_START: Final = (
     ". If a reloader or several workers run this program more than once, open the node only in their parent process: "
-    "docs/reference/recipes.md"
+    "docs/reference/embedding.md"
 )
 
 

@@ -86,7 +86,7 @@ def open_node(
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
         data: data folder. None creates a temporary one, which is removed at the end.
         auth: None is off, unless the data has run with authentication: then the node refuses to start.
-        data_key_file: encrypts the stored data (docs/reference/encryption.md).
+        data_key_file: encrypts the stored data (docs/reference/tls.md).
         start_timeout_seconds: raise ``StartError`` after this time. None: wait for the other members without an end.
         settings: any other setting, with its name and value in the TOML file, and ``cluster_secret``.
 

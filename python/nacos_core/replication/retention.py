@@ -1,4 +1,4 @@
-"""Terms of the one rule for history, changes and audit (docs/reference/history.md). ``_core.Past`` has its order."""
+"""Terms of the one rule for history, changes and audit (docs/reference/changes.md). ``_core.Past`` has its order."""
 
 from typing import Final, NamedTuple
 

@@ -15,7 +15,7 @@ from nacos_core.settings.parsers import Auth, Number, OneOf, address
 _SERVER: Final = Group("server")
 _SECURITY: Final = Group("security")
 _CLUSTER: Final = Group("cluster", "clusters.md")
-_REQUESTS: Final = Group("request limits", "load.md#request-limits")
+_REQUESTS: Final = Group("request limits", "operations.md#request-limits")
 _LOGS: Final = Group("logs and traces", "operations.md#logs")
 _BACKUPS: Final = Group("backups", "backup.md#back-up-on-schedule")
 _CONFIGS: Final = Group("configurations")
@@ -95,7 +95,7 @@ class Settings:
         parsers.parse_switch,
         "on|off",
         "enable the v1 API for clients; off: HTTP 410",
-        more="Health checks always work ([compatibility.md](compatibility.md))",
+        more="Health checks always work ([differences.md](differences.md#compatibility))",
     )
     api_compatibility_admin: bool = _SERVER.option(
         True, parsers.parse_switch, "on|off", "enable the v1 and v2 API for administrators"
@@ -167,7 +167,7 @@ class Settings:
         parsers.parse_path,
         "FILE",
         "encrypt the log, snapshots and backups with the key in this file",
-        more="See [encryption.md](encryption.md)",
+        more="See [tls.md](tls.md#encryption-of-stored-data)",
     )
     webhook_networks: str = _SECURITY.option(
         "",
@@ -365,7 +365,7 @@ class Settings:
         parsers.parse_switch,
         "on|off",
         "enforce configuration quotas",
-        more="For this and the next three options, the leader's values apply ([quotas.md](quotas.md))",
+        more="For this and the next three options, the leader's values apply ([schemas.md](schemas.md#quotas))",
     )
     config_quota_cluster: int = _CONFIGS.option(
         limits.QUOTA_CLUSTER_COUNT,
@@ -391,7 +391,7 @@ class Settings:
         Number(0, 60_000),
         "MS",
         "merge changes of a service within this time into one push",
-        more="It is longer under load ([load.md](load.md#pushes))",
+        more="It is longer under load ([operations.md](operations.md#pushes))",
     )
     empty_service_ms: int = _SERVICES.option(
         limits.EMPTY_SERVICE_UNCHANGED_MS,
@@ -421,7 +421,7 @@ class Settings:
         "networks in which persistent instances are checked, or any, or none",
         shown="private ones, or loopback",
         is_list=True,
-        more="CIDR, separated by commas; see [health-checks.md](health-checks.md). MySQL checks need "
+        more="CIDR, separated by commas; see [discovery.md](discovery.md#health-checks). MySQL checks need "
         "`nacos-core[mysql]`. MCP servers in listed networks may be asked for their tools, and "
         "[rollouts](rollouts.md#outside-checks) read health paths in them",
     )

@@ -1,4 +1,4 @@
-"""The file of ``--data-key-file``, and the keys that a node has loaded from it (docs/reference/encryption.md).
+"""The file of ``--data-key-file``, and the keys that a node has loaded from it (docs/reference/tls.md).
 
 The file has one key per line, in base64 or hexadecimal. The first key encrypts. No message shows a part of the file.
 """

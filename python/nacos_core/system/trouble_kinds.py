@@ -81,7 +81,7 @@ KINDS: Final = {
         ),
         "unmerged_changes": Kind(
             "A member has kept changes that the site lacked when it was promoted by force.",
-            "Apply those that are needed, and dismiss them ([details](unmerged.md)).",
+            "Apply those that are needed, and dismiss them ([details](sites.md#the-unmerged-changes-in-detail)).",
         ),
         "work_held": Kind(
             "A forced promotion holds scheduled changes or rollouts, which the former primary may have cancelled.",
@@ -118,12 +118,12 @@ KINDS: Final = {
         ),
         "history_short": Kind(
             "Stored data and the history of the retention time fill more than 80 % of that share.",
-            "Raise the memory, or lower `--config-history-days` ([details](history.md#when-room-is-short)).",
+            "Raise the memory, or lower `--config-history-days` ([details](changes.md#when-room-is-short)).",
         ),
         "audit_short": Kind(
             "The audit log of a member cannot hold the whole retention time for much longer.",
             "Send `audit.jsonl` to a log collector, or lower `--config-history-days` "
-            "([details](history.md#the-audit-log)).",
+            "([details](changes.md#the-audit-log)).",
         ),
         "application_refused": Kind(
             "An application is refused again and again: for a name or a content, or for its login or permissions.",
@@ -143,11 +143,11 @@ KINDS: Final = {
         ),
         "encryption_stalled": Kind(
             "Files in plain text or with an old key cannot be rewritten, usually because the disk is full.",
-            "`nacos-core key status` names the cause ([details](encryption.md)).",
+            "`nacos-core key status` names the cause ([details](tls.md#encryption-of-stored-data)).",
         ),
         "data_key": Kind(
             "The key file has changed and cannot be used, so the next start may fail.",
-            "`nacos-core key status` names the cause ([details](encryption.md)).",
+            "`nacos-core key status` names the cause ([details](tls.md#encryption-of-stored-data)).",
         ),
     },
     "Access": {

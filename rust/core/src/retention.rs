@@ -1,4 +1,4 @@
-//! The order in which records of the past give way when room is short (docs/reference/history.md).
+//! The order in which records of the past give way when room is short (docs/reference/changes.md).
 //!
 //! It is the same for old versions, records of changes and the audit log. Python decides when and how much is deleted.
 //! The order is computed here because a history can have millions of events.

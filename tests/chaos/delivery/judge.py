@@ -18,7 +18,7 @@ PROMISED_S = 10.0
 
 @dataclass(frozen=True)
 class KnownFault:
-    """A fault after a new connection that no server can mend (docs/reference/compatibility.md)."""
+    """A fault after a new connection that no server can mend (docs/reference/differences.md)."""
 
     version: str
     subjects: tuple[str, ...]

@@ -58,7 +58,7 @@ RISES_MAX = {
 CEILINGS = {"log_mib": 170, "audit_mib": 128}
 """These files take longer than a run to reach the limits of the manual."""
 REPLACEMENT_MIB_MAX = 1.5 * CHATTER_BYTES_MAX / MIB
-"""As docs/reference/history.md promises."""
+"""As docs/reference/changes.md promises."""
 REPLACEMENT_NOISE_MIB = 3
 
 

@@ -35,7 +35,7 @@ class Release(NamedTuple):
     value: int
 
     def matches(self, key: str, group: str, ip: str) -> bool:
-        """Return whether the release applies to a client at this address (docs/reference/gray.md)."""
+        """Return whether the release applies to a client at this address (docs/reference/rollouts.md)."""
         if self.kind == "beta":
             return ip in self.rule.split(",")
         name = "\x02".join((key, group, ip)).encode()
@@ -116,7 +116,7 @@ def _publish(state: State, command: PublishConfig) -> tuple[State, Expected]:
 
 
 def _has_room(state: State, namespace: str) -> bool:
-    """Return whether the quota allows another configuration (docs/reference/quotas.md)."""
+    """Return whether the quota allows another configuration (docs/reference/schemas.md)."""
     if not state.is_quota_enforced or namespace not in state.quotas:
         return True
     return sum(name[0] == namespace for name in state.values) < state.quotas[namespace]

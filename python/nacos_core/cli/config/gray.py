@@ -1,4 +1,4 @@
-"""``nacos-core config gray`` (docs/reference/gray.md)."""
+"""``nacos-core config gray`` (docs/reference/rollouts.md)."""
 
 from typing import TYPE_CHECKING, Any, Final
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
 
 _EPILOG: Final = (
-    "Ctrl-C, SIGTERM and SIGHUP stop the node. The manual (docs/reference/testing-other-languages.md) has examples for "
+    "Ctrl-C, SIGTERM and SIGHUP stop the node. The manual (docs/reference/testing.md) has examples for "
     "JUnit, Go, Node.js and GitHub Actions."
 )
 _PORT_HELP: Final = "HTTP port; gRPC uses this port + 1000; 0 picks a free pair (8848)"

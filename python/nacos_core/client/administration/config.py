@@ -199,7 +199,7 @@ class Configurations(ConfigClient):
     async def compare(
         self, data_id: str = "", *, source: str, group: str = "", progress: Progress | None = None
     ) -> Sequence[ConfigDifference]:
-        """Iterate over the configurations whose keys differ between a source and this namespace (promotion.md).
+        """Iterate over the configurations whose keys differ between a source and this namespace (keys.md).
 
         Args:
             data_id, group: patterns, as for ``list``.

@@ -64,7 +64,7 @@ class _Selection(NamedTuple):
 
 
 class GrayReleases:
-    """The contents that only some clients of a configuration get (reference/gray.md)."""
+    """The contents that only some clients of a configuration get (reference/rollouts.md)."""
 
     def __init__(self, remote: Remote) -> None:
         self._remote = remote.lacking("this server cannot manage gray releases: it is Nacos")

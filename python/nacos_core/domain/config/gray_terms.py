@@ -1,4 +1,4 @@
-"""The name, the priority and the rule of a gray release, as requests give them (docs/reference/gray.md).
+"""The name, the priority and the rule of a gray release, as requests give them (docs/reference/rollouts.md).
 
 The core parses the rules and decides which clients match (rust/core/src/configs/rule.rs).
 """

@@ -1,7 +1,7 @@
 r"""The syntaxes that a reference can stand in without the format knowing it: URLs, connection strings, commands.
 
 The server quotes a value only for the format, so it refuses a text that would break such a syntax
-(docs/reference/templates.md). ``value extract`` finds the end of a password by the same table.
+(docs/reference/values.md). ``value extract`` finds the end of a password by the same table.
 
 The patterns are searched in the line of a place, with ``\0`` where its text begins. Their group ``head`` is the part of
 the same field before the place.

@@ -1,4 +1,4 @@
-"""Old passwords and keys, and what a login depends on (docs/reference/credentials.md)."""
+"""Old passwords and keys, and what a login depends on (docs/reference/users.md)."""
 
 import hashlib
 from typing import Final, NamedTuple

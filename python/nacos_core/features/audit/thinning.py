@@ -1,4 +1,4 @@
-"""Merges the two oldest files of the audit log into one, by the rule of docs/reference/history.md."""
+"""Merges the two oldest files of the audit log into one, by the rule of docs/reference/changes.md."""
 
 from collections.abc import Iterable
 from typing import Final

@@ -1,4 +1,4 @@
-"""Builds the command of a gray release, and refuses parameters that start none (docs/reference/gray.md)."""
+"""Builds the command of a gray release, and refuses parameters that start none (docs/reference/rollouts.md)."""
 
 from typing import Final
 

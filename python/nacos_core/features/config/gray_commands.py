@@ -1,4 +1,4 @@
-"""Commands of the log for gray releases (docs/reference/gray.md)."""
+"""Commands of the log for gray releases (docs/reference/rollouts.md)."""
 
 from typing import TYPE_CHECKING, Any, Final
 
@@ -36,7 +36,7 @@ class _OfGray(ConfigEdit, frozen=True):
 
 
 class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
-    """Create or replace a gray release of a configuration, by its name (docs/reference/gray.md).
+    """Create or replace a gray release of a configuration, by its name (docs/reference/rollouts.md).
 
     ``kind`` and ``rule`` select the clients, in the core's format. If ``type`` is empty, the type of the formal version
     applies. If ``cas_md5`` is not empty, the release must currently have this md5.

@@ -1,4 +1,4 @@
-"""Finds the gray releases that must end because their configuration was removed (docs/reference/gray.md).
+"""Finds the gray releases that must end because their configuration was removed (docs/reference/rollouts.md).
 
 The commands that remove a configuration leave its releases, and all versions must apply them alike. Further commands
 therefore end the releases. Orphans remain if a member stops in between, or if it runs 0.2.0. They end when the

@@ -1,4 +1,4 @@
-"""Quotas for the number and size of configurations in namespaces and groups (docs/reference/quotas.md).
+"""Quotas for the number and size of configurations in namespaces and groups (docs/reference/schemas.md).
 
 The commands of the log change the quotas. The core counts the configurations and enforces the quotas.
 """

@@ -1,4 +1,4 @@
-"""Encryption of the stored data (reference/encryption.md). This feature only changes the keys."""
+"""Encryption of the stored data (reference/tls.md). This feature only changes the keys."""
 
 from collections.abc import Iterator
 from typing import Final

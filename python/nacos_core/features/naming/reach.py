@@ -1,4 +1,4 @@
-"""Which persistent instances a node may check, and how (docs/reference/health-checks.md).
+"""Which persistent instances a node may check, and how (docs/reference/discovery.md).
 
 Writers of services choose the addresses. So without ``--health-check-networks``, a check reaches no further than the
 network on which the node listens, and tells of a private address only whether its port is open.

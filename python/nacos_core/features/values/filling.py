@@ -1,4 +1,4 @@
-"""Fills values into templates. The core finds their places and quotes them (docs/reference/templates.md).
+"""Fills values into templates. The core finds their places and quotes them (docs/reference/values.md).
 
 Members do this while they apply the log, so a change of the results needs a new cluster version.
 """

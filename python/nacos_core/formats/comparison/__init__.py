@@ -1,1 +1,1 @@
-"""Compares two contents by key, and copies chosen keys (reference/promotion.md). Console and client share it."""
+"""Compares two contents by key, and copies chosen keys (reference/keys.md). Console and client share it."""

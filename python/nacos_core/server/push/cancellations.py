@@ -1,4 +1,4 @@
-"""Finds official Python clients that have cancelled their own listening (docs/reference/compatibility.md).
+"""Finds official Python clients that have cancelled their own listening (docs/reference/differences.md).
 
 On each later connection, such a client looks like one that never had listeners. Only its past tells them apart. So the
 members remember the origins whose connections have listened, through restarts and for each other.

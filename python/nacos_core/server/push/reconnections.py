@@ -1,4 +1,4 @@
-"""Finds and wakes official clients with listeners that the node does not know (docs/reference/compatibility.md).
+"""Finds and wakes official clients with listeners that the node does not know (docs/reference/differences.md).
 
 No member knows their configurations. But a client listens again to each one that it is notified of, and ignores all
 other notifications. So it gets notifications for its namespace, as far as its connection may read that.

@@ -1,4 +1,4 @@
-//! Gray releases: versions of a config for some clients, beside the formal version for all others (reference/gray.md,
+//! Gray releases: versions of a config for some clients, beside the formal version for all others (reference/rollouts.md,
 //! protocol/semantics.md section 4.1).
 
 use super::finished::select_served;

@@ -1,4 +1,4 @@
-//! Quotas for the number and the size of configs (quotas.md, protocol/semantics.md section 4, "Size"). Only formal
+//! Quotas for the number and the size of configs (schemas.md, protocol/semantics.md section 4, "Size"). Only formal
 //! versions count, not gray releases. A count quota never rejects an update of an existing config.
 
 use super::{ConfigKey, Configs, KeyParts};

@@ -1,4 +1,4 @@
-//! Rules that select the clients of a gray release (docs/reference/gray.md describes the grammar).
+//! Rules that select the clients of a gray release (docs/reference/rollouts.md describes the grammar).
 
 use super::KeyParts;
 use crate::limits::{

@@ -1,4 +1,4 @@
-//! Templates: contents that refer to named values, which are quoted for their places (docs/reference/templates.md).
+//! Templates: contents that refer to named values, which are quoted for their places (docs/reference/values.md).
 //!
 //! The references are first covered with letters. A scanner for the format then finds the scalars and comments of an
 //! ordinary document. Members run this while they apply the log, so other results need a new cluster version.

@@ -1,4 +1,4 @@
-"""What operations on the formal version of a configuration do to its gray releases (docs/reference/gray.md)."""
+"""What operations on the formal version of a configuration do to its gray releases (docs/reference/rollouts.md)."""
 
 import json
 from collections.abc import Callable, Iterator

@@ -1,4 +1,4 @@
-"""Configuration quotas are shown, set and enforced in every API (docs/reference/quotas.md)."""
+"""Configuration quotas are shown, set and enforced in every API (docs/reference/schemas.md)."""
 
 import io
 import json

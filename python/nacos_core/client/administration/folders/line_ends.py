@@ -1,4 +1,4 @@
-"""The line ends of files in a folder, which Git for Windows turns into CRLF at a checkout (reference/windows.md)."""
+"""The line ends of files in a folder, which Git for Windows turns into CRLF at a checkout (reference/deployment.md)."""
 
 from typing import Final
 

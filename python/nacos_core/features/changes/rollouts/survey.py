@@ -14,7 +14,7 @@ from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.rollouts.cohorts import Cohort, Listener, Ports, find_cohorts
 
 POSITIONS_COUNT: Final = 10_000
-"""Positions of addresses for percentages (docs/reference/gray.md)."""
+"""Positions of addresses for percentages (docs/reference/rollouts.md)."""
 ADDRESS_CHARACTERS_MAX: Final = 64
 """Clients report their address themselves. Those with a longer one are ignored."""
 

@@ -1,4 +1,4 @@
-"""The limit of stored data (docs/reference/limits.md), and the past that gives way to it (reference/history.md)."""
+"""The limit of stored data (docs/reference/limits.md), and the past that gives way to it (reference/changes.md)."""
 
 from collections.abc import Iterator
 from functools import partial

@@ -1,4 +1,4 @@
-"""All quotas with their usage (docs/reference/quotas.md)."""
+"""All quotas with their usage (docs/reference/schemas.md)."""
 
 import msgspec
 

@@ -1,4 +1,4 @@
-"""Endpoints of quotas: the number and the size of configurations (docs/reference/quotas.md)."""
+"""Endpoints of quotas: the number and the size of configurations (docs/reference/schemas.md)."""
 
 from typing import Final
 

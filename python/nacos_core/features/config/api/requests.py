@@ -1,7 +1,7 @@
 """Commands that publish and remove configurations, for HTTP and gRPC.
 
 The parameters of beta and tag releases, and those of our own gray releases, turn a publication into a gray release
-(docs/reference/gray.md).
+(docs/reference/rollouts.md).
 """
 
 import msgspec

@@ -1,4 +1,4 @@
-"""Endpoints of plugins, for the console and the maintainer client of Nacos 3.2 (docs/reference/compatibility.md).
+"""Endpoints of plugins, for the console and the maintainer client of Nacos 3.2 (docs/reference/differences.md).
 
 This server loads no plugins. It lists its kinds of login, which are plugins in Nacos, and which only options change.
 """

@@ -1,4 +1,4 @@
-"""The step of the stage ``secrets`` that objects to a text which its place cannot carry (docs/reference/templates.md).
+"""The step of the stage ``secrets`` that objects to a text which its place cannot carry (docs/reference/values.md).
 
 Only the node that receives a write checks this. Members apply the log as it is, so confirmed and older contents stay.
 """
