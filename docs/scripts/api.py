@@ -386,6 +386,9 @@ def documentation(value: object) -> list[str]:
                 names, colon, text = inline(item).partition(":")
                 quoted = ", ".join(f"`{name.strip('. ')}`" for name in names.split(","))
                 lines += wrap(f"- {quoted}{colon}{text}", indent="  ")
+        elif paragraph.startswith("- "):
+            items = re.split(r"\n(?=- )", paragraph)
+            lines += ["", *(line for item in items for line in wrap(inline(item), indent="  "))]
         else:
             lines += ["", *wrap(inline(paragraph))]
     return lines[1:]

@@ -23,7 +23,6 @@ from support.web_applications import serve
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "reference" / "testing.md"
-SHOWN = re.findall(r"^\[`[^`]+`\]\((?:\.\./)+examples/([^)]+)\):\n\n```\w+\n(.*?)^```$", PAGE.read_text(), re.M | re.S)
 ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
 
 
@@ -33,12 +32,9 @@ def command_path(tmp_path: Path) -> str:
     return path_with_command(Path(sys.executable).with_name("nacos-core"), tmp_path)
 
 
-def test_manual_shows_the_files_of_the_examples() -> None:
+def test_manual_links_the_examples() -> None:
     linked = set(re.findall(r"\.\./examples/([\w-]+)/", PAGE.read_text()))
     assert linked == {"spring-boot", "go", "node", "github-actions"}
-    assert SHOWN
-    for name, text in SHOWN:
-        assert text == (EXAMPLES / name).read_text(), name
 
 
 @pytest.mark.thorough

@@ -31,7 +31,25 @@ _HARMLESS: Final = ("finishes", "follows", "builds-on")
 
 
 class Meeting(msgspec.Struct, frozen=True, rename="camel"):
-    """An open change or a gray release that a write meets."""
+    """An open change or a gray release that a write meets. ``effect`` says what happens to it:
+
+    - ``aborts``: it ends, and its clients get the formal version.
+    - ``finishes``: it ends, because the write publishes the content of this ``POST /cs/rollout``.
+    - ``outdates``, ``outdated``: it is not applied while its base differs, since this write or an earlier one.
+    - ``may-outdate``: it changes single keys, and the server could not parse the content in time to compare them.
+    - ``revives``: it was outdated, and will be applied after all. A changed value has a new revision, so setting that
+      back revives nothing.
+    - ``follows``: it still sets its keys, in the new content.
+    - ``blocks``: it is not applied if the rollout of this write still runs at its time.
+    - ``overtaken-by``: it goes on, and replaces this version later.
+    - ``builds-on``, ``overwrites``: it comes first. This change keeps its result, or replaces that as a whole.
+    - ``repeats``: it comes first and has this change already, so nothing is stored.
+    - ``competes``: it may be ended by this change, or end it, depending on which is done first.
+    - ``hidden-by``, ``ends``: it is a gray release whose clients keep its content, or that ends with the removal.
+    - ``hides``: it will not reach the clients of the gray release that this write starts.
+
+    All effects but ``follows``, ``builds-on`` and ``finishes`` are also warnings.
+    """
 
     id: str
     """The id of the change, or `gray:NAME`."""

@@ -79,7 +79,24 @@ class ConfigKey(msgspec.Struct, rename="camel"):
 
 
 class KeyWarning(msgspec.Struct, rename="camel"):
-    """A warning about a change of keys, for programs that translate it or ask before the write."""
+    """A warning about a change of keys, for programs that translate it or ask before the write. These are the codes:
+
+    - ``type-changes``: the type of the key changes from the argument ``before`` to ``after``.
+    - ``stays-text``: the value is stored as a text, although it ``resembles`` a boolean, a number or a list.
+    - ``loses-digits``: applications read the number with other digits, as ``1.1`` for ``1.10``.
+    - ``unlike-before``: in a format without types, the new text is not the boolean or the number that it was ``before``.
+    - ``line-break-kept``: the value lacks only the last line breaks, which stay.
+    - ``other-spelling``: Spring takes this name and ``other`` for one key, so ``other`` is changed.
+    - ``two-spellings``: the content has this name and ``other``, and Spring reads only one.
+    - ``similar-key``: the key is new, and resembles ``other``.
+    - ``overridden``: the keys of profiles in ``others`` still override it.
+    - ``still-used``: the key is removed, but ``others`` use it as ``${name}``.
+    - ``filled-in``: python-dotenv replaces a ``${NAME}`` of the value, and the file lacks that variable.
+    - ``empties``: the text of the key is replaced by nothing.
+    - ``item-exists``: the list has that item already.
+    - ``meeting``: the write has an ``effect`` on the open change ``id``.
+    - ``other``: any other warning about a write; show its ``text``.
+    """
 
     code: WarningCode
     text: str

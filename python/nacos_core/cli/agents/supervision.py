@@ -1,4 +1,13 @@
-"""Runs the process of ``nacos-core run``, and passes on its signals and its exit code."""
+"""Runs the process of ``nacos-core run``, and passes on its signals and its exit code.
+
+These differences from a direct start remain:
+
+- Ctrl-Z and other stops must go to the whole group.
+- SIGPIPE and faults such as SIGSEGV are not passed on, and SIGPIPE does not stay ignored. Other ignored signals do.
+- ``run`` keeps inherited files open until the program ends. As process 1, it misses a signal while Python starts.
+- A signal to ``run`` alone merges with an equal one that the whole group gets at the same moment.
+- Without ``/bin/sh`` there is no witness, so a signal to the whole group arrives twice.
+"""
 
 import signal
 import subprocess
