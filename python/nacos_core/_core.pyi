@@ -490,9 +490,9 @@ class ServiceSearch:
         """Return a page of services as JSON with count and serviceList, sorted.
 
         A service matches if its group and name contain `group_part` and `name_part`, or match them as patterns with
-        `*`. With `trouble_first`, each has a servingCount, and the order is: no instance serves, some serve, none
-        exists, all serve. `only_unhealthy` then skips the last kind, and the groups and names in `pinned` come first,
-        also if they no longer exist.
+        `*`. With `trouble_first`, the case is ignored, each has a servingCount, and the order is: no instance serves,
+        some serve, none exists, all serve. `only_unhealthy` then skips the last kind, and the groups and names in
+        `pinned` come first, also if they no longer exist.
         """
 
 @final

@@ -151,7 +151,11 @@ impl ServiceSearch {
         let parts = (group_part, name_part);
         let search = registry::ServiceSearch::new(namespace, parts, with_empty, page_no, page_size);
         let pinned = pinned.into_iter().map(|(group, name)| registry::ResourceKey::new((namespace, &group, &name)));
-        let search = if trouble_first { search.trouble_first().pin(pinned.collect(), only_pinned) } else { search };
+        let search = if trouble_first {
+            search.in_any_case(parts).trouble_first().pin(pinned.collect(), only_pinned)
+        } else {
+            search
+        };
         Self(Mutex::new(if only_unhealthy { search.only_unhealthy() } else { search }))
     }
 

@@ -67,6 +67,8 @@ pub struct ServiceSearch {
     namespace: String,
     group: Option<Pattern>,
     name: Option<Pattern>,
+    /// The patterns are in lower case, and match names in any case.
+    ignores_case: bool,
     with_empty: bool,
     only_unhealthy: bool,
     /// The first matches of each rank, if services in trouble come first.
@@ -113,6 +115,7 @@ impl ServiceSearch {
             namespace: namespace.to_owned(),
             group: contains_pattern(group),
             name: contains_pattern(name),
+            ignores_case: false,
             with_empty,
             only_unhealthy: false,
             ranked: None,
@@ -123,6 +126,13 @@ impl ServiceSearch {
             after: None,
             page: ServicePage::default(),
         }
+    }
+
+    /// Match these parts of group and name in any case, as a person expects. Nacos matches the case.
+    #[must_use]
+    pub fn in_any_case(self, (group, name): (&str, &str)) -> Self {
+        let (group, name) = (contains_pattern(&group.to_lowercase()), contains_pattern(&name.to_lowercase()));
+        Self { group, name, ignores_case: true, ..self }
     }
 
     /// Skip services without unhealthy instances.
@@ -157,7 +167,12 @@ impl ServiceSearch {
 
     fn is_match(&self, key: &ResourceKey) -> bool {
         let is_match = |pattern: &Option<Pattern>, text: &str| {
-            pattern.as_ref().is_none_or(|pattern| pattern.is_match(text.as_bytes()))
+            let Some(pattern) = pattern else { return true };
+            if self.ignores_case {
+                pattern.is_match(text.to_lowercase().as_bytes())
+            } else {
+                pattern.is_match(text.as_bytes())
+            }
         };
         is_match(&self.group, key.group()) && is_match(&self.name, key.name())
     }
