@@ -5,14 +5,14 @@
 ## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs micromamba, Wine 10
 test-windows:
 	@command -v micromamba >/dev/null \
-		|| { echo "make: test-windows needs micromamba on PATH: install it (docs/reference/deployment.md)" >&2; exit 1; }
+		|| { echo "make: test-windows needs micromamba on PATH: install it (docs/development/systems.md)" >&2; exit 1; }
 	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
-## test-windows-node: the wheel for Windows in Wine 10; needs micromamba, MinGW, Java, Maven (docs/reference/deployment.md)
+## test-windows-node: the wheel for Windows in Wine 10; needs micromamba, MinGW, Java, Maven (docs/development/systems.md)
 test-windows-node:
 	@for tool in micromamba x86_64-w64-mingw32-gcc; do command -v $$tool >/dev/null \
-		|| { echo "make: test-windows-node needs $$tool on PATH: install it (docs/reference/deployment.md)" >&2; exit 1; }; done
+		|| { echo "make: test-windows-node needs $$tool on PATH: install it (docs/development/systems.md)" >&2; exit 1; }; done
 	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows_node.run $(TARGET)/windows-node $(ARGS)
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from nacos_core.node import Node
 
 LEAVE_SECONDS = 8
-"""The bound of docs/reference/clusters.md."""
+"""The bound of docs/development/promises.md."""
 DIFFERS = Trouble("state_differs", "the data differs", stops_serving=True)
 
 

@@ -107,7 +107,7 @@ def list_remarks_on_releases(text: str) -> list[str]:
     return re.findall(f"{numbers}|{phrases}", words, re.IGNORECASE)
 
 
-def test_notes_on_earlier_releases_stand_only_in_the_upgrade_pages() -> None:
+def test_notes_on_earlier_releases_stand_only_in_the_upgrade_page() -> None:
     """Other pages may link to them. Generated parts are exempt, because they quote the texts of the product."""
     pages = {*DOCS.glob("reference/*.md"), *DOCS.glob("scripts/reference/*.md.in"), *FOR_NEWCOMERS}
     pages -= {DOCS / "reference/upgrading.md", DOCS / "guides/upgrade.md", DOCS / "reference/api.md"}
@@ -119,12 +119,12 @@ def test_notes_on_earlier_releases_stand_only_in_the_upgrade_pages() -> None:
     assert remarks == []
 
 
-def test_notes_on_the_first_release_stand_only_in_the_upgrade_pages() -> None:
+def test_notes_on_the_first_release_stand_only_in_the_upgrade_page() -> None:
     """For this release, the rule also covers generated pages and those for contributors."""
     pages = {*DOCS.rglob("*.md"), *ROOT.glob("README*.md")} - {*DOCS.glob("*/protocol/*")}  # with versions of clients
     first_release = re.compile(r"(?<![\d.])0\.1\.0(?!\.?\d)")
     with_notes = {page.relative_to(ROOT).as_posix() for page in pages if first_release.search(page.read_text("utf-8"))}
-    assert {name for name in with_notes if not name.startswith("docs/reference/upgrading")} == set()
+    assert with_notes <= {"docs/reference/upgrading.md"}
 
 
 def test_pages_that_the_product_names_exist() -> None:

@@ -1,4 +1,4 @@
-"""Each promise of the manual names tests that exist."""
+"""Each promise of a cluster names tests that exist."""
 
 import re
 from pathlib import Path
@@ -7,7 +7,7 @@ import pytest
 
 TESTS = Path(__file__).parents[1]
 PROMISES = re.split(
-    r"^### \d+\. ", (TESTS.parent / "docs" / "reference" / "clusters.md").read_text(), flags=re.MULTILINE
+    r"^## \d+\. ", (TESTS.parent / "docs" / "development" / "promises.md").read_text(), flags=re.MULTILINE
 )[1:]
 
 

@@ -48,6 +48,16 @@ def _list_calls(body: str) -> Iterator[str]:
         yield from (f"{name} {each}" for each in re.findall(r"(\w+): ", parameters))
 
 
+def spell_out_shared(text: str) -> str:
+    """Return the page of the commands with the rows of the shared options in place of each link to them."""
+
+    def list_rows(link: re.Match[str]) -> str:
+        table = text.partition(f"### {link[2].capitalize()} options\n")[2].partition("\n#")[0]
+        return "".join(f"\n{row}\n" for row in table.splitlines() if (link[1] or "") in row.partition("` |")[0])
+
+    return re.sub(r"\[(?:`(--[\w-]+)`|\w+)\]\(#(\w+)-options\)", list_rows, text)
+
+
 @pytest.fixture(scope="module")
 def gone() -> set[str]:
     found = set()
@@ -57,7 +67,7 @@ def gone() -> set[str]:
             page, subprocess.check_output(["git", "show", f"{LAST_COMMIT}:{path}"], cwd=ROOT).decode()
         )
         assert released, f"{path} has a form that this test cannot read"
-        found |= released - list_shown(page, (ROOT / path).read_text("utf-8"))
+        found |= released - list_shown(page, spell_out_shared((ROOT / path).read_text("utf-8")))
     return found
 
 

@@ -28,7 +28,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """The address of a node."""
     if sys.platform == "win32":
         assert NODE_VARIABLE in os.environ, (
-            f"set {NODE_VARIABLE} to the address of a node (docs/reference/deployment.md)"
+            f"set {NODE_VARIABLE} to the address of a node (docs/development/systems.md)"
         )
         yield os.environ[NODE_VARIABLE]
         return

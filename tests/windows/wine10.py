@@ -20,7 +20,7 @@ def find_wine(folder: Path) -> tuple[Path, Path]:
     programs = folder / "usr" / "lib" / "wine"
     if not (programs / "wineserver").is_symlink():
         if not (shutil.which("apt-get") and shutil.which("patchelf")):
-            raise SystemExit("make: install Wine 10, or on Debian 12 only patchelf (docs/reference/deployment.md)")
+            raise SystemExit("make: install Wine 10, or on Debian 12 only patchelf (docs/development/systems.md)")
         shutil.rmtree(folder, ignore_errors=True)
         for package in _download(folder / "apt"):
             subprocess.run(["dpkg-deb", "--extract", package, folder], check=True)

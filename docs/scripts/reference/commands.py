@@ -15,12 +15,17 @@ from nacos_core.cli.shared.exit_codes import MEANINGS
 SHARED = {
     "Server options": "--context --server --json --username --password --ca-file --cert-file --key-file --timeout",
     "Namespace options": "--namespace --group --cache",
+    "Write options": "--force --yes --message --wait",
     "Review options": "--review --override --draft --request --at",
     "Rollout options": "--steps --pause --tolerance --health-path --health-service --prometheus --query --check-url",
 }
 """Options of many commands. A command repeats one only if its text differs from the most frequent one."""
-EVERYWHERE = re.compile(r"NACOS_CORE_SERVER, _NAMESPACE.*?of user nacos\.|Exit codes: 0 success, 1 refused.*?pted\.")
-"""Sentences of most epilogs, which the page states once."""
+EVERYWHERE = re.compile(
+    r"NACOS_CORE_SERVER, _NAMESPACE.*?of user nacos\.|Exit codes: 0 success, 1 refused.*?pted\.|After waiting:.*?act\."
+)
+"""Sentences of many epilogs, which the page states once."""
+TIMEOUT = re.compile(r"timeout of one request \((\d+)\)")
+"""The help of an option that many commands share except for its default."""
 LITERAL = re.compile(r"(`[^`]*`)|(\$\{\{.*?}}|\"\$\(.*?\)\"|(?<![\w-])--[a-z][a-z-]*|\bNACOS_CORE_\w+)|([*<|\[])")
 
 
@@ -76,6 +81,10 @@ def list_rows(parser: click.Command) -> list[Row]:
     return rows + [Row(it.opts[-1], *row) for it in options if (row := it.get_help_record(click.Context(parser)))]
 
 
+def is_shared(row: Row, shared: dict[str, Row]) -> bool:
+    return shared.get(row.flag) == row or TIMEOUT.fullmatch(row.text) is not None
+
+
 def show_table(rows: list[Row]) -> Iterator[str]:
     if rows:
         yield from ("", "| Argument | Meaning |", "|---|---|")
@@ -89,12 +98,14 @@ def show_shared(rows: list[Row], shared: dict[str, Row]) -> Iterator[str]:
     links = []
     for heading, text in SHARED.items():
         flags = text.split()
-        names = [f"`{flag}`" for flag in flags if shared[flag] in rows]
+        names = [f"`{row.flag}`" for row in rows if row.flag in flags and is_shared(row, shared)]
         if names and set(flags) <= {row.flag for row in rows}:
-            names = [heading.lower() if len(names) == len(flags) else f"the other {heading.lower()}"]
+            names = [heading.split()[0].lower()]
         links += [f"[{name}](#{heading.lower().replace(' ', '-')})" for name in names]
+    own = (TIMEOUT.fullmatch(row.text) for row in rows if row != shared.get(row.flag))
+    timeouts = [f" Timeout: {found[1]} s." for found in own if found]
     if links:
-        yield from ("", f"Also: {', '.join(links)}.")
+        yield from ("", f"Shared options: {', '.join(links)}.{''.join(timeouts)}")
 
 
 def show_epilog(command: Command) -> Iterator[str]:
@@ -110,9 +121,8 @@ def show_command(command: Command, shared: dict[str, Row]) -> Iterator[str]:
         return
     rows = list_rows(parser)
     needed = parser.collect_usage_pieces(click.Context(parser))[1:]
-    has_options = any(row.flag for row in rows)
-    yield from ("", "```text", " ".join(["nacos-core", command.path, *needed, *["[OPTIONS]"] * has_options]), "```")
-    yield from show_table([row for row in rows if shared.get(row.flag) != row])
+    yield from ("", "```text", " ".join(["nacos-core", command.path, *needed]), "```")
+    yield from show_table([row for row in rows if not is_shared(row, shared)])
     yield from show_shared(rows, shared)
     yield from show_epilog(command)
 

@@ -81,7 +81,7 @@ KINDS: Final = {
         ),
         "unmerged_changes": Kind(
             "A member has kept changes that the site lacked when it was promoted by force.",
-            "Apply those that are needed, and dismiss them ([details](sites.md#the-unmerged-changes-in-detail)).",
+            "Apply those that are needed, and dismiss them ([details](sites.md#unmerged-changes)).",
         ),
         "work_held": Kind(
             "A forced promotion holds scheduled changes or rollouts, which the former primary may have cancelled.",
