@@ -6,7 +6,7 @@ import { toastError } from "./components/dialog";
 import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
-import { type ApiError, useObjections, useReceipts, useReview } from "./api/client";
+import { type ApiError, useReceipts } from "./api/client";
 import { START } from "./views";
 import "./styles/base.css";
 import "./styles/components.css";
@@ -25,8 +25,6 @@ function Root() {
   return error.value ? <Failure error={error.value} retry={start} /> : <App />;
 }
 
-useReview(async (...given) => (await import("./views/publish/offer")).offerReview(...given));
-useObjections(async (objections) => (await import("./views/objections/objections")).askAbout(objections));
 useReceipts((receipt) => void import("./views/meetings/receipt").then((loaded) => loaded.showReceipt(receipt)).catch(toastError));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();

@@ -2,10 +2,11 @@
 
 import type { paths } from "../../build/api";
 import { mounted } from "../mount";
+import { type Reason, readReason, wordReason } from "./reasons";
 import { t } from "./texts";
 
 type Method = "get" | "post" | "put" | "delete";
-type PathsWith<M extends Method> = {
+export type PathsWith<M extends Method> = {
   [P in keyof paths]: paths[P] extends { [K in M]: { responses: unknown } } ? P : never;
 }[keyof paths];
 type Operation<P extends keyof paths, M extends Method> = paths[P] extends { [K in M]: infer O } ? O : never;
@@ -23,11 +24,10 @@ type Content<O> = O extends { responses: { 200: { content: { "application/json":
 type DataOf<O> = Content<O> extends { code: number } ? SuccessOf<Content<O>> : Content<O>;
 type SuccessOf<Result> = [TypedData<Result>] extends [never] ? unknown : Exclude<TypedData<Result>, undefined>;
 type TypedData<Result> = Result extends { data?: unknown } ? (unknown extends Result["data"] ? never : Result["data"]) : never;
-export type Query<P extends keyof paths> = QueryOf<Operation<P, "get">>;
+export type Query<P extends keyof paths, M extends Method = "get"> = QueryOf<Operation<P, M>>;
+export type Form<P extends keyof paths, M extends Method> = FormOf<Operation<P, M>>;
 export type Json<P extends keyof paths> = JsonOf<Operation<P, "post">>;
 export type Data<P extends keyof paths, M extends Method = "get"> = DataOf<Operation<P, M>>;
-
-export type Objection = Data<"/nacos/v3/console/change/forecast", "post">["objections"][number];
 
 /** Everything that can go wrong with a request. */
 export class ApiError extends Error {
@@ -37,9 +37,12 @@ export class ApiError extends Error {
   readonly code: number;
   /** The write was not made, but stored as this request for review; 0: it was not. */
   readonly requestId: number;
+  /** The code and the arguments of a refusal. */
+  readonly reason: Reason;
 
-  constructor(status: number, code: number, message: string, requestId = 0) {
-    super(message);
+  constructor(status: number, code: number, message: string, requestId = 0, reason: Reason = {}) {
+    super(wordReason(reason) ?? message);
+    this.reason = reason;
     this.name = "ApiError";
     this.status = status;
     this.code = code;
@@ -50,9 +53,27 @@ export class ApiError extends Error {
     return this.requestId > 0;
   }
 
-  /** Someone else changed the resource (`casMd5`). */
-  get isConflict(): boolean {
-    return this.code === 20005;
+  /** Its message is in the language of the user. */
+  get isWorded(): boolean {
+    return wordReason(this.reason) !== undefined;
+  }
+
+  /** The request was based on a state that has changed. */
+  get isOutdated(): boolean {
+    return this.code === 20005 || this.reason.code === "exists";
+  }
+
+  /** The node has said no, so the same request would fail again. */
+  get isRefusal(): boolean {
+    return this.isOutdated || (this.status > 0 && this.status < 500 && this.status !== 429);
+  }
+
+  get isObjected(): boolean {
+    return this.code === 20422;
+  }
+
+  get needsReview(): boolean {
+    return this.code === 20403;
   }
 
   get isMissing(): boolean {
@@ -69,29 +90,7 @@ export class ApiError extends Error {
   }
 }
 
-/** A write has objections that the user has not confirmed. Nothing was written. */
-export class Objected extends ApiError {
-  readonly objections: readonly Objection[];
-
-  constructor(message: string, objections: readonly Objection[]) {
-    super(400, OBJECTED, message);
-    this.objections = objections;
-  }
-}
-
-/** Return the value of `force` that confirms these objections. */
-export function confirming(objections: readonly { code: string }[]): string {
-  return [...new Set(objections.map((each) => each.code))].join();
-}
-
 const SUBMITTED = 202;
-const REVIEW_NEEDED = 20403;
-const REVIEW_HEADER = "Nacos-Review";
-const OBJECTED = 20422;
-const FORCE_HEADER = "Nacos-Force";
-const RECEIPT_HEADER = "Nacos-Receipt";
-/** How long an answer may wait for a slow warning. */
-const RECEIPT_WAIT_MS = 2500;
 const LOGIN_NEEDED = /^(user not found!|token expired!|token invalid!|unknown user!)$/i;
 
 interface Login {
@@ -104,26 +103,6 @@ let login: Login = { token: () => null, expired: () => undefined };
 
 export function useLogin(given: Login): void {
   login = given;
-}
-
-/** Handles a write that a protected namespace has refused. `repeat` sends it again, with the terms of a review. */
-type OfferReview = (
-  refusal: ApiError,
-  message: string,
-  repeat: (terms: object) => Promise<Response>,
-) => Promise<Response>;
-let offerReview: OfferReview = (refusal) => Promise.reject(refusal);
-
-export function useReview(given: OfferReview): void {
-  offerReview = given;
-}
-
-/** Returns whether the user wants a write in spite of its objections. */
-type AskAbout = (objections: readonly Objection[]) => Promise<boolean>;
-let askAbout: AskAbout = async () => false;
-
-export function useObjections(given: AskAbout): void {
-  askAbout = given;
 }
 
 /** Shows the meetings and the warnings of a write. */
@@ -140,7 +119,7 @@ function noteReceipt(receipt?: { meetings?: unknown[]; warnings?: unknown[] }): 
 
 type Values = Record<string, string | number | boolean | undefined>;
 
-function encode(values: object): URLSearchParams {
+export function encode(values: object): URLSearchParams {
   const given = Object.entries(values as Values).filter((pair) => pair[1] !== undefined);
   return new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
 }
@@ -150,16 +129,14 @@ const READ_TIMEOUT_MS = 30_000;
 
 /**
  * Send a request and return its response. Every failure is an `ApiError`. If the login has expired, the request waits
- * for the next one, so that nothing is lost. If a protected namespace refuses it, the user can request a review.
- * The user is asked about the objections that the request has not confirmed.
+ * for the next one, so that nothing is lost.
  */
-export async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET"): Promise<Response> {
+async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET"): Promise<Response> {
   const headers = new Headers(init.headers);
   const token = login.token();
   if (token) headers.set("accessToken", token);
   // Other sites cannot send this header, so the node knows its own pages even if a proxy changes `Host`.
   headers.set("X-Nacos-Console", "1");
-  if (!isRead) headers.set(RECEIPT_HEADER, String(RECEIPT_WAIT_MS));
   const controller = new AbortController();
   const { signal } = controller;
   const timer = isRead ? setTimeout(() => controller.abort(), READ_TIMEOUT_MS) : undefined;
@@ -180,22 +157,8 @@ export async function send(method: string, path: string, init: RequestInit = {},
     throw new ApiError(response.status, code, message, data.id);
   }
   if (response.ok) return response;
-  const { code, message, objections } = explain(await response.text());
-  const error = new ApiError(response.status, code, message || t("status", { status: response.status }));
-  const sent = init.body instanceof URLSearchParams ? init.body : new URL(path, location.href).searchParams;
-  if (code === REVIEW_NEEDED && !headers.has(REVIEW_HEADER)) {
-    return offerReview(error, sent.get("changeMessage") ?? "", (terms) => {
-      const withTerms = new Headers(init.headers);
-      withTerms.set(REVIEW_HEADER, encode(terms).toString());
-      return send(method, path, { ...init, headers: withTerms });
-    });
-  }
-  if (code === OBJECTED && objections) {
-    if (sent.has("dryRun") || !(await askAbout(objections))) throw new Objected(message, objections);
-    const forced = new Headers(init.headers);
-    forced.append(FORCE_HEADER, confirming(objections));
-    return send(method, path, { ...init, headers: forced });
-  }
+  const { code, message } = explain(await response.text());
+  const error = new ApiError(response.status, code, message || t("status", { status: response.status }), 0, readReason(response, code, message));
   if (!error.isLoginNeeded) throw error;
   if (login.token() === token) {
     const nextLogin = login.expired();
@@ -209,12 +172,12 @@ export async function send(method: string, path: string, init: RequestInit = {},
 const REFUSED = /^Code: 403, Message: authorization failed! /;
 
 /** Return code and message of an error: a result, an error page, or a text. */
-function explain(text: string): { code: number; message: string; objections?: Objection[] | undefined } {
+function explain(text: string): { code: number; message: string } {
   try {
     const { code = 0, message = "", data } = JSON.parse(text);
     // The data of a result says more than its message, which only names the code.
     const detail = data?.detail ?? data;
-    return { code, message: (typeof detail === "string" && detail ? detail : message).replace(REFUSED, ""), objections: data?.objections };
+    return { code, message: (typeof detail === "string" && detail ? detail : message).replace(REFUSED, "") };
   } catch {
     const isPageOfProxy = text.trimStart().startsWith("<");
     return { code: 0, message: isPageOfProxy ? "" : text.trim().slice(0, 500) };
@@ -234,6 +197,28 @@ async function read(response: Response): Promise<unknown> {
   return body.data;
 }
 
+/** Only for `writes.ts`. */
+export async function transmit(method: string, path: string, init: RequestInit): Promise<unknown> {
+  return read(await send(method, path, init));
+}
+
+/** Let the browser save the answer to a read as a file. */
+export async function download(path: PathsWith<"get">, query: object, name: string): Promise<void> {
+  const response = await send("GET", `${path}?${encode(query)}`);
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(await response.blob());
+  link.download = /filename=([\w.-]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1] ?? name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
+/** The routes that take a body, but store nothing. */
+type Reading =
+  | `/nacos/v3/console/cs/config/${"search" | "contents" | "keys" | "import/preview"}`
+  | `/nacos/v3/console/cs/value/${"preview" | "reveal"}`;
+/** It is only ever a dry run here. */
+const KEY = "/nacos/v3/console/cs/config/key";
+
 /** `api.get(path, query)` and the like return the data of the response. */
 export const api = {
   async get<P extends PathsWith<"get">>(
@@ -245,7 +230,7 @@ export const api = {
     return (await read(await send("GET", path + (text && `?${text}`), signal ? { signal } : {}))) as Data<P>;
   },
   /** Read with the filters in the body. A text to find may be a secret, and proxies log addresses. */
-  async search<P extends PathsWith<"post">>(
+  async search<P extends Reading>(
     path: P,
     filters: FormOf<Operation<P, "post">>,
     signal: AbortSignal | null = null,
@@ -259,16 +244,16 @@ export const api = {
   ): Promise<Data<P, "post">> {
     return (await read(await send("POST", path, { ...init, body: encode(form as object) }))) as Data<P, "post">;
   },
-  async postJson<P extends PathsWith<"post">>(
+  async postJson<P extends Reading | typeof KEY>(
     path: P,
     json: JsonOf<Operation<P, "post">>,
     query: object = {},
   ): Promise<Data<P, "post">> {
     const init = { body: JSON.stringify(json), headers: { "Content-Type": "application/json" } };
-    return (await read(await send("POST", `${path}?${encode(query)}`, init))) as Data<P, "post">;
+    return (await read(await send("POST", `${path}?${encode({ ...query, ...(path === KEY && { dryRun: true }) })}`, init))) as Data<P, "post">;
   },
   /** Send a file as the part `file` of a form. */
-  async upload<P extends PathsWith<"post">>(path: P, file: File, query: Values): Promise<Data<P, "post">> {
+  async upload<P extends Reading>(path: P, file: File, query: Values): Promise<Data<P, "post">> {
     const body = new FormData();
     body.append("file", file);
     return (await read(await send("POST", `${path}?${encode(query)}`, { body }))) as Data<P, "post">;

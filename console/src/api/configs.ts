@@ -1,7 +1,7 @@
 /** Versions of configurations: read them, and publish them only if nobody else has changed the configuration. */
 
 import { ApiError, api, type Data, type Json } from "./client";
-import { t } from "./texts";
+import { type Write, write } from "./writes";
 
 export interface ConfigVersion extends Data<"/nacos/v3/console/cs/config/version"> {
   /** Where the node has it, so that it can be compared and revealed: `current`, `gray:NAME`, `before:ID` or `after:ID`. */
@@ -64,15 +64,6 @@ export function changedAttributes(before: ConfigVersion | null, after: ConfigVer
   return Object.fromEntries(Object.entries(attributesOf(after)).filter(([name, value]) => value !== (old[name] ?? "")));
 }
 
-/** The parameters of a write that give its reason, and store it for a review or for later. */
-export interface Terms {
-  changeMessage: string;
-  review?: "open" | "draft" | "scheduled" | "override";
-  reviewAt?: number;
-  /** The codes of the objections that the user has seen, with commas. */
-  force?: string;
-}
-
 /** The plan of a rollout, as the user has typed it. */
 export interface Plan {
   steps: string;
@@ -81,46 +72,33 @@ export interface Plan {
   checks: Record<string, string>;
 }
 
-/** The choices of the user in `PublishDialog`. */
-export interface Publishing {
-  terms: Terms;
-  /** Undefined: all clients get the change at once. */
-  plan: Plan | undefined;
-}
-
 export function parametersOf({ steps, pauseSeconds, tolerancePercent, checks }: Plan) {
   return { steps, pauseSeconds: Number(pauseSeconds), tolerancePercent: Number(tolerancePercent), ...checks };
 }
 
-/** Give changes to the clients in steps. */
-export function startRollout(changes: Json<"/nacos/v3/console/cs/apply">, plan: Plan, terms: Terms) {
-  return api.postJson("/nacos/v3/console/change/rollout", { ...changes, plan: parametersOf(plan) }, terms);
+const APPLY = "/nacos/v3/console/cs/apply";
+
+/** Return the writes of `PublishDialog` for changes that take effect all or nothing. */
+export function applying(changes: Json<typeof APPLY> | undefined) {
+  return {
+    write: changes && write.json(APPLY, changes),
+    inSteps: (plan: Plan) => write.json("/nacos/v3/console/change/rollout", { ...changes, plan: parametersOf(plan) }),
+  };
 }
 
 /**
- * Publish a content, and return its rollout if it has one. `current` is the version to replace, or null. Raises an
- * `ApiError` with `isConflict` or code 410 if someone else was faster.
- *
- * Pass only the attributes that the user wants to change. The others keep their values.
+ * Return the same for one content. `current` is the version to replace, or null. `changed` has only the attributes that
+ * the user wants to change. A version with masks instead of its secrets gets no write.
  */
-export async function publishContent(
-  key: ConfigKey,
-  version: ConfigVersion,
-  current: ConfigVersion | null,
-  changed: Record<string, string>,
-  { terms, plan }: Publishing,
-): Promise<{ changeId: string | null } | undefined> {
-  const { content, encryptedDataKey, isHidden } = version;
-  if (isHidden) throw new Error(t("isHidden")); // it has masks instead of its secrets
+export function publishing(key: ConfigKey, version: ConfigVersion | null | undefined, current: ConfigVersion | null, changed: Record<string, string>) {
+  if (!version || version.isHidden) return { write: undefined, inSteps: undefined };
   const attributes: Record<string, string> = { ...changed, ...markTemplate(isTemplate(version), [current]) };
-  const wanted = { ...keyOf(key), content, encryptedDataKey };
-  if (plan) {
-    const { type = version.type, ...others } = attributes;
-    return startRollout({ publish: [{ ...wanted, type, attributes: others, revision: current?.revision ?? "" }] }, plan, terms);
-  }
+  const wanted = { ...keyOf(key), content: version.content, encryptedDataKey: version.encryptedDataKey };
+  const { type = version.type, ...others } = attributes;
+  const { inSteps } = applying({ publish: [{ ...wanted, type, attributes: others, revision: current?.revision ?? "" }] });
   const condition = current ? { casMd5: current.md5, revision: current.revision } : { createOnly: true };
-  await api.post("/nacos/v3/console/cs/config", { ...wanted, ...attributes, ...condition, ...terms });
-  return undefined;
+  const direct: Write = write.post("/nacos/v3/console/cs/config", { ...wanted, ...attributes, ...condition });
+  return { write: direct, inSteps };
 }
 
 /** Return whether two versions have the same content and attributes. */
@@ -134,11 +112,4 @@ export function isSameVersion(a: ConfigVersion | null, b: ConfigVersion | null):
 /** Return the namespaces of some configurations. */
 export function namespacesOf(keys: readonly ConfigKey[]): string[] {
   return [...new Set(keys.map((each) => each.namespaceId))];
-}
-
-const EXISTS = 410;
-
-/** Return whether a publication failed because someone else has changed or created the configuration. */
-export function isChangedByOthers(error: unknown): boolean {
-  return error instanceof ApiError && (error.isConflict || error.code === EXISTS);
 }

@@ -1,14 +1,14 @@
 import { textsOf } from "../texts";
 
 export const t = textsOf({
-  isHidden: [
-    "A content with hidden secrets cannot be published. This needs the permission to read it.",
-    "无法发布隐藏了敏感值的内容，需要读取权限。",
-  ],
   noAnswer: ["The node does not answer. Check that it is running.", "节点没有响应，请检查它是否正在运行。"],
   notNode: [
     "The answer does not come from the node. Check the proxy in front of it.",
     "响应并非来自节点，请检查其前面的代理。",
+  ],
+  outcomeUnknown: [
+    "The connection ended before the answer, so the change may have been made or not. Your input is still here: try again.",
+    "连接在收到响应前中断，此更改可能已生效，也可能未生效。您的输入仍然保留，请重试。",
   ],
   status: [
     "The node, or a proxy in front of it, answers with HTTP {status}.",

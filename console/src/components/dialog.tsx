@@ -1,9 +1,8 @@
 /** Dialogs, questions and short messages. The browser keeps the focus inside a dialog and returns it afterwards. */
 
 import { signal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment, toChildArray } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Objected } from "../api/client";
 import { titleOf, toApiError } from "./data";
 import { TextField } from "./fields";
 import { IconButton } from "./icon_button";
@@ -25,10 +24,12 @@ interface DialogProps {
   /** Buttons at the end. */
   actions?: ComponentChildren;
   isWide?: boolean;
+  /** Enter in a field presses the primary button. */
+  takesEnter?: boolean;
 }
 
 /** An open dialog. Render it to open it; Escape and the close button call `onClose`. */
-export function Dialog({ title, namespace, onClose, children, actions, isWide }: DialogProps) {
+export function Dialog({ title, namespace, onClose, children, actions, isWide, takesEnter }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();
   // An ordinary effect would run a frame later, and keys that are pressed meanwhile would be lost.
@@ -40,6 +41,7 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
     opened.value = [...opened.peek(), id];
     return () => {
       opened.value = opened.peek().filter((each) => each !== id);
+      messages.value = messages.peek().filter((each) => each.dialog !== id);
       dialog?.close();
     };
   }, []);
@@ -49,6 +51,11 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
       ref={element}
       class={isWide ? "wide" : ""}
       aria-labelledby={id}
+      onKeyDown={(event) => {
+        if (!takesEnter || event.key !== "Enter" || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
+        event.preventDefault();
+        element.current?.querySelector<HTMLElement>("footer .primary")?.click();
+      }}
       onCancel={(event) => {
         event.preventDefault();
         onClose();
@@ -65,7 +72,7 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
           ))}
         </div>
       )}
-      {children && <div class="dialog-body">{children}</div>}
+      {toChildArray(children).length > 0 && <div class="dialog-body">{children}</div>}
       <DialogErrors id={id} />
       {actions && <footer>{actions}</footer>}
     </dialog>
@@ -83,22 +90,26 @@ interface Question {
   typed?: string;
 }
 
-const question = signal<(Question & { answer: (isYes: boolean) => void }) | undefined>(undefined);
+/** The dialogs that belong to no view. A root of their own would repeat the ids of the page, and so lose their labels. */
+const asked = signal<readonly { dialog: ComponentChildren }[]>([]);
 
-/** Ask the user, and return the answer: `if (await confirm({ title: "Delete 3 configurations?" })) …` */
-export function confirm(asked: Question): Promise<boolean> {
-  question.peek()?.answer(false);
+/** Show a dialog until it calls `end`, and return its answer. */
+export function showDialog<Answer>(render: (end: (answer: Answer) => void) => ComponentChildren): Promise<Answer> {
   return new Promise((resolve) => {
-    const answer = (isYes: boolean) => {
-      question.value = undefined;
-      resolve(isYes);
+    const own = {
+      dialog: render((answer) => {
+        asked.value = asked.peek().filter((each) => each !== own);
+        resolve(answer);
+      }),
     };
-    question.value = { ...asked, answer };
+    asked.value = [...asked.peek(), own];
   });
 }
 
-/** A dialog that belongs to no view. A root of its own would repeat the ids of the page, and so lose its labels. */
-export const globalDialog = signal<ComponentChildren>(undefined);
+/** Ask about something that is no write: `if (await confirm({ title: "Discard your changes?" })) …` */
+export function confirm(question: Question): Promise<boolean> {
+  return showDialog((answer) => <Confirmation {...question} answer={answer} />);
+}
 
 interface ToastOptions {
   /** Shown before the text. */
@@ -130,7 +141,7 @@ export function toast(text: string, options: ToastOptions = {}): void {
 /** Show the error of a failed action. */
 export function toastError(error: unknown): void {
   const failure = toApiError(error);
-  if (failure.isSubmitted || failure instanceof Objected) return; // the request opens, or the user has cancelled
+  if (failure.isSubmitted) return; // the request opens
   toast(failure.message, { isError: true, title: titleOf(failure) });
 }
 
@@ -148,10 +159,11 @@ function closeMessage(id: number): void {
 export function Overlays() {
   return (
     <>
-      {question.value && <Confirmation key={question.value.title} {...question.value} />}
-      {globalDialog.value}
+      {asked.value.map((each) => (
+        <Fragment key={each}>{each.dialog}</Fragment>
+      ))}
       <div class="toasts" aria-live="polite">
-        {messages.value.filter((each) => !each.dialog || !opened.value.includes(each.dialog)).map(showMessage)}
+        {messages.value.filter((each) => !each.dialog).map(showMessage)}
       </div>
     </>
   );
@@ -174,7 +186,7 @@ function showMessage({ id, text, title, details, isError, isWarning }: Message) 
   );
 }
 
-function Confirmation(props: NonNullable<typeof question.value>) {
+function Confirmation(props: Question & { answer: (isYes: boolean) => void }) {
   const { title, namespace, text, action, isDangerous, typed, answer } = props;
   const [entered, setEntered] = useState("");
   return (

@@ -18,6 +18,12 @@ export function hasReferences(text: string): boolean {
   return findReferences(text).length > 0;
 }
 
+/** Return whether an edit adds a reference. */
+export function addsReferences(before: string, after: string): boolean {
+  const known = new Set(findReferences(before).map(({ path }) => path));
+  return findReferences(after).some(({ path }) => !known.has(path));
+}
+
 /** Return the text with a number of the same length for each reference. Each type allows a number, also within a text. */
 export function withStandIns(text: string): string {
   return text.replace(MARKER, (whole) => "0.".padEnd(whole.length, "0"));

@@ -1,5 +1,7 @@
 """The forecast of a write (docs/reference/changes.md)."""
 
+from typing import Literal
+
 import msgspec
 
 from nacos_core.common.meetings import Meeting, list_warnings
@@ -21,3 +23,26 @@ class Forecast(msgspec.Struct, frozen=True, rename="camel"):
     def warnings(self) -> list[str]:
         """The texts of the meetings that are not harmless."""
         return list_warnings(self.meetings)
+
+
+class ForeseenItem(msgspec.Struct, frozen=True, rename="camel"):
+    """A configuration that a write concerns."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    effect: Literal["creates", "changes", "removes"]
+    gray_name: str = ""
+    """Set if the effect concerns only this gray release."""
+
+
+class Picture(msgspec.Struct, frozen=True, rename="camel"):
+    """The forecast of any request."""
+
+    seen: str
+    """Stands for the present state of all that it concerns. Empty: its route has no forecast."""
+    is_unchanged: bool = False
+    items: list[ForeseenItem] = []
+    meetings: list[Meeting] = []
+    objections: list[Objection] = []
+    warnings: list[str] = []

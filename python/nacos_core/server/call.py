@@ -9,8 +9,9 @@ import msgspec
 import trio
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, REASON_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
+from nacos_core.common.reasons import read_reason
 from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.topics import Topic
 from nacos_core.errors import Denied, NacosCoreError
@@ -20,6 +21,7 @@ from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
 from nacos_core.server.context import Context
+from nacos_core.server.forecasts import NO_WRITE, Foreseen, is_forecast
 from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
@@ -75,6 +77,8 @@ class Call(msgspec.Struct, eq=False):
             return
         if isinstance(outcome, Reply):
             self._send(outcome)
+        elif is_forecast(self.request):
+            self._send(self.style.success(NO_WRITE))
         elif self.draft is not None and self.draft.commands:
             self.context.writes.receipts.finish(self.draft, partial(self._send_with_receipt, outcome))
         else:
@@ -88,8 +92,11 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
+        if isinstance(error, Foreseen):
+            self._send(self.style.success(error.picture))
+            return
         note_invalid(self.context, self.request, error)
-        if isinstance(error, Denied):
+        if isinstance(error, Denied) and not is_forecast(self.request):
             self.context.note_refusal(self.request, str(error))
         if isinstance(error, Submitted) and self.draft is not None:
             error.data["cluster"] = self.context.cluster.cluster_id
@@ -99,6 +106,8 @@ class Call(msgspec.Struct, eq=False):
         reply = self.style.failure(error, self.request.path, self.context.wall_clock())
         if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
             reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
+        if self.draft is not None and (reason := read_reason(error)):
+            reply = reply._replace(headers=(*reply.headers, (REASON_HEADER, reason)))
         self._send(reply)
 
     def when_done[T](

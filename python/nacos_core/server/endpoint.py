@@ -148,7 +148,10 @@ def DELETE(*paths: str, audience: Audience | None = None, variant: Variant | Non
 class Endpoint:
     """A handler with its declaration. Endpoints that the core answers itself have no handler."""
 
-    __slots__ = ("access", "content", "handler", "is_async", "parameters", "response", "routes", "statuses", "summary")
+    __slots__ = (
+        *("access", "content", "handler", "has_forecast", "is_async"),
+        *("parameters", "response", "routes", "statuses", "summary"),
+    )
 
     def __init__(
         self,
@@ -161,6 +164,7 @@ class Endpoint:
         response: Any,
         content: Content,
         statuses: tuple[int, ...],
+        has_forecast: bool = False,
     ) -> None:
         self.routes = routes
         self.handler = handler
@@ -170,6 +174,7 @@ class Endpoint:
         self.response = response
         self.content = content
         self.statuses = statuses
+        self.has_forecast = has_forecast
         self.is_async = inspect.iscoroutinefunction(handler)
 
     @property
@@ -185,12 +190,17 @@ def endpoint[T](
     response: type[T],
     content: Content = "data",
     statuses: tuple[int, ...] = (),
+    has_forecast: bool = False,
 ) -> Callable[[Callable[..., Outcome[T] | Awaitable[Outcome[T]]]], Endpoint]: ...
 
 
 @overload
 def endpoint(
-    *routes: tuple[Route, ...], access: Access, content: Content = "data", statuses: tuple[int, ...] = ()
+    *routes: tuple[Route, ...],
+    access: Access,
+    content: Content = "data",
+    statuses: tuple[int, ...] = (),
+    has_forecast: bool = False,
 ) -> Callable[[Callable[..., object]], Endpoint]: ...
 
 
@@ -200,6 +210,7 @@ def endpoint(
     response: Any = None,
     content: Content = "data",
     statuses: tuple[int, ...] = (),
+    has_forecast: bool = False,
 ) -> Callable[[Callable[..., Any]], Endpoint]:
     """Declare the function below it as the handler of these routes.
 
@@ -207,6 +218,8 @@ def endpoint(
         response: type of the data in v2 and v3 responses, for the API document.
         statuses: HTTP statuses of its own errors, beside those that every endpoint may answer with. 200: Nacos sends
             some errors of this endpoint with the status of a success.
+        has_forecast: its handler may run for a forecast (``forecasts.py``), because it changes nothing except through
+            writes of the origin ``request``.
     """
 
     def declare(handler: Callable[..., object]) -> Endpoint:
@@ -220,6 +233,7 @@ def endpoint(
             response=response,
             content=content,
             statuses=statuses,
+            has_forecast=has_forecast,
         )
 
     return declare

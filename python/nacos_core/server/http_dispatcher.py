@@ -14,6 +14,7 @@ from urllib.parse import unquote
 from nacos_core._core import HttpRequest
 from nacos_core.common.names import CONFIRM_HEADER
 from nacos_core.errors import Denied
+from nacos_core.results.meetings import Picture
 from nacos_core.server import responses
 from nacos_core.server.access_notes import note_login, note_route_for_people
 from nacos_core.server.applications import has_open_routes, is_open, is_used_by_applications
@@ -23,6 +24,7 @@ from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.confirmation import run_confirmed
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import Operation, PathOperations, Route
+from nacos_core.server.forecasts import FORECAST_PATH, is_forecast, read_seen
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.responses import Reply
 from nacos_core.server.routes import Routes
@@ -67,7 +69,7 @@ class HttpDispatcher:
         reason = None if operation is None else self._compatibility.retired_reason(operation.route)
         if reason is not None:
             self._refuse(request, 410, reason)
-        elif operation is not None and operation.endpoint.access == "open":
+        elif operation is not None and operation.endpoint.access == "open" and not is_forecast(request):
             operation.handle(context, request)
         elif request.method == "OPTIONS" and _is_open(routes, path):
             self._answer_options(request, path)
@@ -77,7 +79,11 @@ class HttpDispatcher:
             self._admit(request, None if operation is None else operation.route)
         elif request.denied is not None:
             raise Denied(request.denied)
-        elif operation is not None and operations is not None and operation.endpoint.handler is not None:
+        elif (
+            operation is not None
+            and operations is not None
+            and (operation.endpoint.handler is not None or is_forecast(request))
+        ):
             self._run(request, operations, operation)
         elif request.method == "OPTIONS" and path in routes.methods:
             self._answer_options(request, path)
@@ -123,7 +129,9 @@ class HttpDispatcher:
             self._refuse(request, 403, _FOREIGN)
         elif (name := _find_cut_off(request, operations)) is not None:
             self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
-        elif CONFIRM_HEADER in request.headers:
+        elif is_forecast(request) and not operation.endpoint.has_forecast:
+            self._send(request, Reply(200, responses.JSON, responses.success(Picture(""))))
+        elif CONFIRM_HEADER in request.headers or is_forecast(request) or read_seen(request):
             call = Call(self._context, request, operation.route.version, style_of(operation.route.path))
             run_confirmed(call, partial(operation.handle, self._context, request))
         else:
@@ -145,7 +153,7 @@ class HttpDispatcher:
 
 def _find(routes: Routes, request: HttpRequest) -> tuple[str, PathOperations | None]:
     """Return the path as endpoints declare it, and its endpoints. Add the parameters in the path to the request."""
-    path = request.path
+    path = request.path.replace(FORECAST_PATH, "/nacos/v3/", 1) if is_forecast(request) else request.path
     found = routes.operations.get((request.method, path))
     if found is not None:
         return path, found

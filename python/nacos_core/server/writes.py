@@ -30,6 +30,7 @@ from nacos_core.replication.versions import unwrap_entry
 from nacos_core.results.keys import KeyEdit
 from nacos_core.results.meetings import Forecast
 from nacos_core.server.background import BUSY, Background
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.objections import read_confirmed, require_confirmed, select_unconfirmed
 from nacos_core.server.receipts import Receipts, Warn
 from nacos_core.server.review_terms import REVIEW_HEADER
@@ -68,6 +69,7 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     "validation": ("request", "client", "embedded"),
     # Refuses a write with objections that its sender has not confirmed. It comes late, so that one answer has them
     # all, and nobody confirms a write that is refused anyway. Review does the same before it stores a write.
+    # Before that, it ends a forecast, and refuses a write whose forecast is outdated (``forecasts.py``).
     "confirmation": ("request", "client", "embedded"),
     # After the write: ends the gray releases of removed configurations.
     "orphans": ("request", "embedded", "node"),
@@ -342,6 +344,8 @@ class Writes:
         return False
 
     def _append(self, write: Write) -> bool:
+        if is_forecast(write.request):  # no step has ended it
+            raise NotReady("this node has no forecasts")
         complete = write.complete if write.on_applied is None else Observed(write.complete, write.on_applied)
         self._raft.propose(write.entry or encode(write.command), complete)
         return False

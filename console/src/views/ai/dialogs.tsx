@@ -1,18 +1,23 @@
 /** Dialogs that change a resource of any kind: the files of a version, and its settings. */
 
 import { useState } from "preact/hooks";
-import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog } from "../../components/dialog";
+import { write } from "../../api/writes";
 import { lineBreakOf } from "../../components/editor";
 import { Checkbox, SelectField, TextArea, TextField } from "../../components/fields";
-import { type Content, keyOf, mainFile, RESOURCE, type Resource, VERSION } from "./resources";
+import { WriteDialog } from "../publish/dialog";
+import { asRead, type Content, mainFile, RESOURCE, type Resource, VERSION } from "./resources";
 import { t } from "./texts";
 
-interface ChangeProps {
+export interface ChangeProps {
   resource: Resource;
   onClose: () => void;
   onDone: (version?: string) => void;
+}
+
+/** Return whether a version is to become the latest, and the field for that choice. The first one always does. */
+export function useLatest({ latest }: Resource, isOnAtFirst: boolean) {
+  const [isOn, setIsOn] = useState(isOnAtFirst);
+  return { isOn: isOn || !latest, field: latest ? <Checkbox label={t("makeLatest", { version: latest })} isChecked={isOn} onChange={setIsOn} /> : undefined };
 }
 
 /** Published versions never change, so the edited files replace the draft or become a new version. */
@@ -27,24 +32,19 @@ export function ChangeFiles({ resource, content, onClose, onDone }: ChangeProps 
     const changed = typed.replaceAll("\n", lineBreakOf(text));
     setFiles(files.map((each) => (each.path === path ? { ...each, content: changed } : each)));
   };
-  const save = async (status: string) => {
-    const fields = { version, message, status, overwrite: isDraft, files: JSON.stringify(files) };
-    onDone(await api.post(VERSION, { ...keyOf(resource), ...fields }));
-  };
+  const [isPublished, setIsPublished] = useState(true);
+  const latest = useLatest(resource, isDraft || content.version === resource.latest);
+  const fields = { version, message, status: isPublished ? "online" : "draft", latest: latest.isOn, overwrite: isDraft, files: JSON.stringify(files) };
   const needsVersion = resource.resourceType === "agent"; // its card names the old one
-  const isDisabled = needsVersion && !version;
   return (
-    <Dialog
+    <WriteDialog
       title={resource.name}
       namespace={resource.namespaceId}
       isWide
+      write={needsVersion && !version ? undefined : write.post(VERSION, { ...asRead(resource), ...fields })}
+      action={t(isPublished ? "publish" : "saveDraft")}
+      onDone={onDone}
       onClose={onClose}
-      actions={
-        <>
-          <ActionButton text={t("saveDraft")} isDisabled={isDisabled} onClick={() => save("draft")} />
-          <ActionButton text={t("publish")} kind="primary" isDisabled={isDisabled} onClick={() => save("online")} />
-        </>
-      }
     >
       <div class="form">
         <TextField label={t("version")} help={!needsVersion && !isDraft && t("nextVersion")} value={version} onInput={setVersion} />
@@ -56,8 +56,10 @@ export function ChangeFiles({ resource, content, onClose, onDone }: ChangeProps 
         onInput={setPath}
         options={files.filter((each) => each.encoding !== "base64").map((each) => ({ value: each.path, text: each.path }))}
       />
-      <TextArea label={t("content")} value={text.replaceAll("\r\n", "\n")} onInput={edit} rows={18} isCode />
-    </Dialog>
+      <TextArea label={t("content")} value={text.replaceAll("\r\n", "\n")} onInput={edit} rows={16} isCode />
+      <Checkbox label={t("onlyDraft")} isChecked={!isPublished} onChange={(isOn) => setIsPublished(!isOn)} />
+      {isPublished && latest.field}
+    </WriteDialog>
   );
 }
 
@@ -89,29 +91,20 @@ export function ChangeSettings({ resource, onClose, onDone }: ChangeProps) {
   const isChanged = (name: keyof typeof before) => now[name] !== before[name];
   const errorOf = (name: "labels" | "grants") => (isChanged(name) && !readPairs(now[name]) ? t("notPairs") : undefined);
 
-  const save = async () => {
-    // One write for all settings, so that a protected namespace gets them as one request.
-    await api.put(RESOURCE, {
-      ...keyOf(resource),
-      ...(isChanged("description") && { description: now.description }),
-      ...(isChanged("tags") && { tags: now.tags.replaceAll("，", ",") }),
-      ...(isChanged("labels") && labels && { labels: JSON.stringify(Object.fromEntries(labels)) }),
-      ...(isChanged("grants") && grants && { grants: JSON.stringify(Object.fromEntries(grants)) }),
-      ...(isChanged("scope") && { scope: now.scope }),
-      ...(isChanged("owner") && { owner: now.owner }),
-      ...(isChanged("enabled") && { enabled: now.enabled }),
-    });
-    onDone();
-  };
-
-  const isDisabled = Boolean(errorOf("labels") || errorOf("grants")) || (isChanged("owner") && !now.owner.trim());
+  // One write for all settings, so that a protected namespace gets them as one request.
+  const change = write.put(RESOURCE, {
+    ...asRead(resource),
+    ...(isChanged("description") && { description: now.description }),
+    ...(isChanged("tags") && { tags: now.tags.replaceAll("，", ",") }),
+    ...(isChanged("labels") && labels && { labels: JSON.stringify(Object.fromEntries(labels)) }),
+    ...(isChanged("grants") && grants && { grants: JSON.stringify(Object.fromEntries(grants)) }),
+    ...(isChanged("scope") && { scope: now.scope }),
+    ...(isChanged("owner") && { owner: now.owner }),
+    ...(isChanged("enabled") && { enabled: now.enabled }),
+  });
+  const isInvalid = Boolean(errorOf("labels") || errorOf("grants")) || (isChanged("owner") && !now.owner.trim());
   return (
-    <Dialog
-      title={resource.name}
-      namespace={resource.namespaceId}
-      onClose={onClose}
-      actions={<ActionButton text={t("save")} kind="primary" isDisabled={isDisabled} onClick={save} />}
-    >
+    <WriteDialog title={resource.name} namespace={resource.namespaceId} write={isInvalid ? undefined : change} onDone={() => onDone()} onClose={onClose}>
       <TextField {...field("description")} />
       <TextField {...field("tags")} help={t("tagsHelp")} />
       <TextField {...field("labels")} help={t("labelsHelp")} error={errorOf("labels")} isCode />
@@ -123,6 +116,6 @@ export function ChangeSettings({ resource, onClose, onDone }: ChangeProps) {
         onChange={(isPrivate) => setNow({ ...now, scope: isPrivate ? "PRIVATE" : "PUBLIC" })}
       />
       <Checkbox label={t("enabled")} isChecked={now.enabled} onChange={(isOn) => setNow({ ...now, enabled: isOn })} />
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -2,12 +2,28 @@
 
 import { useState } from "preact/hooks";
 import { namespace } from "../../address";
-import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog } from "../../components/dialog";
+import { write } from "../../api/writes";
 import { SelectField, TextField } from "../../components/fields";
+import { WriteDialog } from "../publish/dialog";
 import { t } from "./texts";
 import { PROTOCOLS, STDIO } from "./mcp_types";
+
+const QUOTED = /"([^"]*)"|'([^']*)'/g;
+
+/** Return the words of a command; undefined if a quote is open. A backslash stays, because paths of Windows have it. */
+function splitWords(command: string): string[] | undefined {
+  if (/["']/.test(command.replace(QUOTED, ""))) return undefined;
+  return (command.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => word.replace(QUOTED, "$1$2"));
+}
+
+/** Read `host:port` or a URL; undefined if it is neither. */
+function readAddress(text: string) {
+  const url = URL.parse(/^\w+:\/\//.test(text.trim()) ? text : `http://${text.trim()}`);
+  if (!url || !["http:", "https:"].includes(url.protocol) || url.username) return undefined;
+  const isSecure = url.protocol === "https:";
+  const data = { address: url.hostname.replace(/^\[|\]$/g, ""), port: url.port || (isSecure ? "443" : "80"), ...(isSecure && { transportProtocol: "https" }) };
+  return { data, path: (url.pathname === "/" ? "" : url.pathname) + url.search };
+}
 
 export function NewServer({ onClose, onDone }: { onClose: () => void; onDone: (name: string) => void }) {
   const [name, setName] = useState("");
@@ -19,41 +35,29 @@ export function NewServer({ onClose, onDone }: { onClose: () => void; onDone: (n
   const [command, setCommand] = useState("");
   const isLocal = protocol === STDIO;
 
-  const create = async () => {
-    const [program = "", ...args] = command.trim().split(/\s+/);
-    const [, host = address, port = "80"] = /^\[?(.*?)\]?:(\d+)$/.exec(address.trim()) ?? [];
-    const specification = {
-      name,
-      description,
-      protocol,
-      versionDetail: { version },
-      ...(isLocal
-        ? { localServerConfig: { mcpServers: { [name]: { command: program, args } } } }
-        : { remoteServerConfig: { exportPath: path } }),
-    };
-    await api.post("/nacos/v3/console/ai/mcp", {
-      namespaceId: namespace(),
-      serverSpecification: JSON.stringify(specification),
-      ...(!isLocal && {
-        endpointSpecification: JSON.stringify({ type: "DIRECT", data: { address: host, port } }),
-      }),
-    });
-    onDone(name);
+  const [words, endpoint] = [splitWords(command), readAddress(address)];
+  const [program, ...args] = words ?? [];
+  const specification = {
+    name,
+    description,
+    protocol,
+    versionDetail: { version },
+    ...(isLocal ? { localServerConfig: { mcpServers: { [name]: { command: program, args } } } } : { remoteServerConfig: { exportPath: endpoint?.path || path } }),
   };
+  const creation = write.post("/nacos/v3/console/ai/mcp", {
+    namespaceId: namespace(),
+    serverSpecification: JSON.stringify(specification),
+    ...(!isLocal && { endpointSpecification: JSON.stringify({ type: "DIRECT", data: endpoint?.data }) }),
+  });
 
   return (
-    <Dialog
+    <WriteDialog
       title={t("newServer")}
       namespace={namespace()}
+      write={name && version && (isLocal ? program : endpoint) ? creation : undefined}
+      action={t("create")}
+      onDone={() => onDone(name)}
       onClose={onClose}
-      actions={
-        <ActionButton
-          text={t("create")}
-          kind="primary"
-          isDisabled={!name || !version || !(isLocal ? command : address)}
-          onClick={create}
-        />
-      }
     >
       <TextField label={t("name")} value={name} onInput={setName} />
       <TextField label={t("description")} value={description} onInput={setDescription} />
@@ -67,13 +71,13 @@ export function NewServer({ onClose, onDone }: { onClose: () => void; onDone: (n
         />
       </div>
       {isLocal ? (
-        <TextField label={t("command")} help={t("commandHelp")} value={command} onInput={setCommand} isCode />
+        <TextField label={t("command")} help={t("commandHelp")} value={command} onInput={setCommand} error={words ? undefined : t("openQuote")} isCode />
       ) : (
         <div class="form">
-          <TextField label={t("address")} help={t("addressHelp")} value={address} onInput={setAddress} isCode />
-          <TextField label={t("path")} value={path} onInput={setPath} isCode />
+          <TextField label={t("address")} help={t("addressHelp")} value={address} onInput={setAddress} error={address && !endpoint ? t("badAddress") : undefined} isCode />
+          <TextField label={t("path")} value={endpoint?.path || path} onInput={setPath} isDisabled={Boolean(endpoint?.path)} isCode />
         </div>
       )}
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -3,9 +3,10 @@
 import { useId, useState } from "preact/hooks";
 import { namespace, open } from "../../address";
 import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog, toast } from "../../components/dialog";
+import { write } from "../../api/writes";
+import { toast } from "../../components/dialog";
 import { Checkbox, SelectField, TextArea, TextField } from "../../components/fields";
+import { WriteDialog } from "../publish/dialog";
 import { KINDS, mainFile, RESOURCE, VERSION } from "./resources";
 import { t } from "./texts";
 
@@ -21,32 +22,24 @@ export function NewResource(props: { kind: string; onClose: () => void }) {
   const uploadPath = kind === "skill" || kind === "agentspec" ? UPLOADS[kind] : undefined;
   const key = { namespaceId: namespace(), resourceType: kind };
 
-  const upload = async () => {
-    if (!uploadPath || !file) return;
-    const found = await api.upload(uploadPath, file, { namespaceId: key.namespaceId, overwrite });
+  const files = JSON.stringify([{ path: mainFile(kind), content }]);
+  const saving = name && content ? write.post(VERSION, { ...key, name, files, overwrite }) : undefined;
+  /** An upload returns the name of the resource, and a text that of its version. */
+  const showDraft = async (result: string) => {
+    const found = uploadPath ? result : name.trim();
     toast(t("uploaded", { name: found }));
-    const { draft } = await api.get(RESOURCE, { ...key, name: found });
-    open("ai-resource", { kind, name: found, version: draft ?? undefined });
-  };
-  const save = async () => {
-    const files = JSON.stringify([{ path: mainFile(kind), content }]);
-    const version = await api.post(VERSION, { ...key, name, files, overwrite });
-    toast(t("uploaded", { name }));
-    open("ai-resource", { kind, name: name.trim(), version });
+    const version = uploadPath ? (await api.get(RESOURCE, { ...key, name: found })).draft : result;
+    open("ai-resource", { kind, name: found, version: version ?? undefined });
   };
 
   return (
-    <Dialog
+    <WriteDialog
       title={t("addTitle")}
       namespace={namespace()}
+      write={uploadPath ? file && write.upload(uploadPath, file, { namespaceId: key.namespaceId, overwrite }) : saving}
+      action={t(uploadPath ? "upload" : "saveDraft")}
+      onDone={showDraft}
       onClose={props.onClose}
-      actions={
-        uploadPath ? (
-          <ActionButton text={t("upload")} kind="primary" isDisabled={!file} onClick={upload} />
-        ) : (
-          <ActionButton text={t("saveDraft")} kind="primary" isDisabled={!name || !content} onClick={save} />
-        )
-      }
     >
       <SelectField
         label={t("kind")}
@@ -74,6 +67,6 @@ export function NewResource(props: { kind: string; onClose: () => void }) {
         </>
       )}
       <Checkbox label={t("replacesDraft")} isChecked={overwrite} onChange={setOverwrite} />
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -4,20 +4,22 @@ import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { href, namespace, open, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
-import { confirm, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { Choice } from "../../components/fields";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { currentTab, Tabs } from "../../components/tabs";
 import { Time } from "../../components/time";
-import { ChangeFiles, ChangeSettings, writePairs } from "./dialogs";
+import { confirmWrite, WriteDialog } from "../publish/dialog";
+import { ChangeFiles, ChangeSettings, useLatest, writePairs } from "./dialogs";
 import { Differences, Files } from "./files";
 import { Marks } from "./list";
 import { ChangeServer } from "./mcp_change";
 import { loadServer, ServerOverview } from "./mcp_server";
-import { type Content, downloadSkill, type Key, keyOf, kindName, loadContent, RESOURCE, type Resource, VERSION } from "./resources";
+import { asRead, type Content, downloadSkill, type Key, kindName, loadContent, RESOURCE, type Resource, VERSION } from "./resources";
 import { t } from "./texts";
 
 const STATUS_CLASSES = { draft: "tag warn", online: "tag good", offline: "tag" };
@@ -47,7 +49,7 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
   const { name, versions } = resource;
   const [dialog, setDialog] = useState<"files" | "settings">();
   const change = {
-    onClose: () => setDialog(undefined),
+    onClose: () => (setDialog(undefined), reload()),
     onDone: (version?: string) => {
       setDialog(undefined);
       toast(t("saved", { name: version ? `${name} ${version}` : name }));
@@ -56,9 +58,9 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
     },
   };
   const remove = async () => {
-    const texts = { title: t("removeTitle", { name }), text: t("removeText"), action: t("remove") };
-    if (!(await confirm({ ...texts, namespace: resource.namespaceId, isDangerous: true, typed: name }))) return;
-    await api.delete(RESOURCE, keyOf(resource));
+    const texts = { title: t("removeTitle", { name }), children: t("removeText"), action: t("remove") };
+    const removal = write.delete(RESOURCE, asRead(resource));
+    if (!(await confirmWrite({ ...texts, namespace: resource.namespaceId, write: removal, isDangerous: true, typed: name }))) return reload();
     toast(t("removed", { name }));
     open("ai");
   };
@@ -108,7 +110,7 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
       ))}
       {content ? (
         <>
-          <VersionBar resource={resource} content={content} onChange={() => setDialog("files")} reload={reload} />
+          <VersionBar key={content.version + content.status} resource={resource} content={content} onChange={() => setDialog("files")} reload={reload} />
           <Tabs label={t("parts")} tabs={tabs} />
           {tab === "overview" && server && <ServerOverview server={server} />}
           {tab === "files" && <Files resource={resource} content={content} />}
@@ -122,7 +124,7 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
       {dialog === "files" &&
         content &&
         (server && content.status === "online" ? (
-          <ChangeServer server={server} {...change} />
+          <ChangeServer resource={resource} server={server} {...change} />
         ) : (
           <ChangeFiles resource={resource} content={content} {...change} />
         ))}
@@ -142,19 +144,20 @@ function VersionBar({ resource, content, onChange, reload }: BarProps) {
   const { version, status } = content;
   const [name, isOnline] = [`${resource.name} ${version}`, status === "online"];
   const action = t(isOnline ? "takeOffline" : "putOnline");
-  const toggle = async () => {
-    const texts = { title: t(isOnline ? "offlineTitle" : "onlineTitle", { name }), text: t(isOnline ? "offlineText" : "onlineText") };
-    if (!(await confirm({ ...texts, action, namespace: resource.namespaceId, isDangerous: isOnline }))) return;
-    await api.put(VERSION, { ...keyOf(resource), version, status: isOnline ? "offline" : "online" });
-    setQuery({ version });
+  const [isSwitching, setIsSwitching] = useState(false);
+  const latest = useLatest(resource, status === "draft");
+  const remove = async () => {
+    const texts = { title: t("removeTitle", { name }), children: t("removeVersionText"), action: t("remove") };
+    const removal = write.delete(RESOURCE, { ...asRead(resource), version });
+    if (await confirmWrite({ ...texts, namespace: resource.namespaceId, write: removal, isDangerous: true })) {
+      toast(t("removed", { name }));
+      setQuery({ version: undefined });
+    }
     reload();
   };
-  const remove = async () => {
-    const texts = { title: t("removeTitle", { name }), text: t("removeVersionText"), action: t("remove") };
-    if (!(await confirm({ ...texts, namespace: resource.namespaceId, isDangerous: true }))) return;
-    await api.delete(RESOURCE, { ...keyOf(resource), version });
-    toast(t("removed", { name }));
-    setQuery({ version: undefined });
+  const close = () => {
+    setIsSwitching(false);
+    setQuery({ version });
     reload();
   };
   return (
@@ -172,9 +175,22 @@ function VersionBar({ resource, content, onChange, reload }: BarProps) {
       {resource.writable && (
         <>
           <ActionButton text={t("change")} icon="edit" onClick={onChange} />
-          <ActionButton text={action} onClick={toggle} />
+          <ActionButton text={action} onClick={() => setIsSwitching(true)} />
           {resource.versions.length > 1 && <ActionButton text={t("removeVersion")} onClick={remove} />}
         </>
+      )}
+      {isSwitching && (
+        <WriteDialog
+          title={t(isOnline ? "offlineTitle" : "onlineTitle", { name })}
+          namespace={resource.namespaceId}
+          write={write.put(VERSION, { ...asRead(resource), version, status: isOnline ? "offline" : "online", latest: latest.isOn })}
+          action={action}
+          isDangerous={isOnline}
+          onDone={close}
+          onClose={close}
+        >
+          {isOnline ? t("offlineText") : (latest.field ?? t("onlineText"))}
+        </WriteDialog>
       )}
     </div>
   );

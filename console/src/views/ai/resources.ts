@@ -1,7 +1,7 @@
 /** The kinds of resources, and the requests that all of them share. */
 
 import { namespace } from "../../address";
-import { api, type Data, send } from "../../api/client";
+import { api, type Data, download } from "../../api/client";
 import { t } from "./texts";
 
 export const RESOURCE = "/nacos/v3/console/ai/resources";
@@ -40,6 +40,11 @@ export function keyOf({ namespaceId, resourceType, name }: Key): Key {
   return { namespaceId, resourceType, name };
 }
 
+/** Return the key for a write, which is refused if the resource has changed since it was loaded. */
+export function asRead(resource: Resource) {
+  return { ...keyOf(resource), updateTime: resource.updateTime };
+}
+
 /** Load a version. The node stores the documents of MCP servers and agents in one line, so they are indented here. */
 export async function loadContent(key: Key, version: string, signal?: AbortSignal): Promise<Content> {
   const found = await api.get(VERSION, { ...keyOf(key), version }, signal);
@@ -64,11 +69,5 @@ export function languageOf(path: string): string {
 }
 
 export async function downloadSkill(skillName: string, version: string): Promise<void> {
-  const query = new URLSearchParams({ namespaceId: namespace(), skillName, version });
-  const response = await send("GET", `/nacos/v3/console/ai/skills/version/download?${query}`);
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(await response.blob());
-  link.download = `${skillName}-${version}.zip`;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  await download("/nacos/v3/console/ai/skills/version/download", { namespaceId: namespace(), skillName, version }, `${skillName}-${version}.zip`);
 }

@@ -96,6 +96,7 @@ export const t = textsOf({
     "Everything that this change did is taken back together, also these keys. Later changes of other keys stay.",
     "此变更的全部内容将一并撤销，包括以下配置项。其他配置项此后的修改将保留。",
   ],
+  takeBackRemoves: ["This deletes {names}. Clients lose {it|them} at once.", "此操作会删除 {names}，客户端将立即失去所删除的配置。"],
   takeBackText: [
     "Everything that this change did is taken back together. If a part of it has changed since, nothing is.",
     "此变更的全部内容将一并撤销。若其中某项此后已被修改，则不会撤销任何内容。",

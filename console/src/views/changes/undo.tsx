@@ -2,8 +2,8 @@
 
 import { useState } from "preact/hooks";
 import { href, open } from "../../address";
-import { api } from "../../api/client";
-import { type Publishing, parametersOf } from "../../api/configs";
+import { parametersOf } from "../../api/configs";
+import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { PublishDialog } from "../publish/dialog";
@@ -30,12 +30,29 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
     setIsAsking(false);
     reload();
   };
-  const takeBack = async ({ terms, plan }: Publishing) => {
-    if (plan) return api.post(`${CHANGE}/undo/rollout`, { id: change.changeId, ...parametersOf(plan), ...terms });
-    const { changeId } = await api.post(`${CHANGE}/undo`, { id: change.changeId, ...terms });
+  const id = change.changeId;
+  const hasSteps = configs.some((each) => !each.grayName && each.operation !== "I");
+  const showUndo = ({ changeId }: { changeId: string | null }) => {
     toast(t("isTakenBack"));
     close();
-    return open("change", { id: changeId ?? change.changeId });
+    open("change", { id: changeId ?? id });
+  };
+  const describe = ({ items }: Picture) => {
+    const names = items.filter((each) => each.effect === "removes").map((each) => each.dataId);
+    return (
+      <>
+        {names.length > 0 && (
+          <p class="notice" role="alert">
+            {t("takeBackRemoves", { names: names.join(", "), count: names.length })}
+          </p>
+        )}
+        <p>{t(keyed.length ? "takeBackKeys" : "takeBackText")}</p>
+        {keyed.map((each, number) => (
+          <ChangedKeys key={number} of={each} hasName />
+        ))}
+        {change.kind === "apply" && !change.undoesId && <p class="muted">{t("fromGit")}</p>}
+      </>
+    );
   };
   return (
     <>
@@ -43,21 +60,16 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
       {isAsking && (
         <PublishDialog
           title={t("takeBackTitle", { name: namesOf(change) })}
-          namespaces={change.namespaces}
-          places={configs}
+          namespace={change.namespaces}
+          write={write.post(`${CHANGE}/undo`, { id })}
+          inSteps={hasSteps ? (plan) => write.post(`${CHANGE}/undo/rollout`, { id, ...parametersOf(plan) }) : undefined}
           action={t("takeBack")}
           isDangerous
-          hasSteps={configs.some((each) => !each.grayName && each.operation !== "I")}
           hasTime={change.kind !== "instance"}
-          foresee={({ terms }) => api.post(`${CHANGE}/undo`, { id: change.changeId, dryRun: true, ...terms })}
-          onPublish={takeBack}
+          onDone={showUndo}
           onClose={close}
         >
-          <p>{t(keyed.length ? "takeBackKeys" : "takeBackText")}</p>
-          {keyed.map((each, number) => (
-            <ChangedKeys key={number} of={each} hasName />
-          ))}
-          {change.kind === "apply" && !change.undoesId && <p class="muted">{t("fromGit")}</p>}
+          {describe}
         </PublishDialog>
       )}
     </>

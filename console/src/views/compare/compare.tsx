@@ -2,9 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { address, href, namespace, queryValue, setQuery } from "../../address";
-import { api } from "../../api/client";
-import { changedAttributes, currentVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
-import { foreseeApply } from "../../api/forecasts";
+import { applying, changedAttributes, currentVersion, isTemplate } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
@@ -16,6 +14,7 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may, readsAll, session } from "../../session";
 import { Comparison } from "../configs/comparison";
+import { ContentNotice } from "../configs/notices";
 import { PublishDialog } from "../publish/dialog";
 import { Keys } from "./keys";
 import { loadPairs, loadValuePairs, type Pair, type State } from "./pairs";
@@ -202,7 +201,7 @@ interface CopyProps extends Sides {
   onEnd: () => void;
 }
 
-/** Return the part of an apply that copies a configuration, unless it has changed since the comparison. */
+/** Return the parts of an apply that copy a configuration, unless it has changed since the comparison. */
 async function loadCopy({ here, there }: Sides, pair: Pair) {
   const { groupName, dataId } = pair;
   const [source, target] = await Promise.all([here, there].map((namespaceId) => currentVersion({ namespaceId, groupName, dataId }, "plain")));
@@ -211,7 +210,8 @@ async function loadCopy({ here, there }: Sides, pair: Pair) {
   const { type = source.type, ...attributes } = changedAttributes(null, source);
   attributes.values = String(isTemplate(source));
   const { content, encryptedDataKey } = source;
-  return { namespaceId: there, groupName, dataId, content, encryptedDataKey, type, attributes, revision: target?.revision ?? "" };
+  const copy = { namespaceId: there, groupName, dataId, content, encryptedDataKey, type, attributes, revision: target?.revision ?? "" };
+  return { copy, source: { namespaceId: here, groupName, dataId, revision: source.revision } };
 }
 
 /** Copy the selected configurations from here to there, in one apply. What happens to each is shown first. */
@@ -219,22 +219,18 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
   const [isAsking, setIsAsking] = useState(false);
   const selected = [...selection.value.values()];
   const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
+  const copies = useData(async () => {
+    const loaded = [];
+    for (const pair of isAsking ? copied : []) loaded.push(await loadCopy({ here, there }, pair));
+    return loaded.length ? { publish: loaded.map((each) => each.copy), unchanged: loaded.map((each) => each.source) } : undefined;
+  }, [isAsking]);
   if (!selected.length) return null;
   const flattened = copied.filter((pair) => pair.isTemplate.there && !pair.isTemplate.here);
-  const targets = copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }));
-  const loadCopies = async () => {
-    const copies = [];
-    for (const pair of copied) copies.push(await loadCopy({ here, there }, pair));
-    return copies;
-  };
-  const copy = async ({ terms, plan }: Publishing) => {
-    const publish = await loadCopies();
-    if (plan) return startRollout({ publish }, plan, terms);
-    await api.postJson("/nacos/v3/console/cs/apply", { publish }, terms);
+  const showCopied = () => {
     toast(t("copied", { count: copied.length }));
     selection.value = new Map();
     setIsAsking(false);
-    return onEnd();
+    onEnd();
   };
   return (
     <div class="selection-bar" role="status">
@@ -249,15 +245,15 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
       {isAsking && (
         <PublishDialog
           title={t("copyTitle", { count: copied.length, here, there })}
-          places={targets}
+          namespace={there}
+          {...applying(copies.error || copies.isLoading ? undefined : copies.data)}
           action={t("copy")}
           message={t("copyMessage", { here })}
-          hasSteps
           isDangerous={flattened.length > 0}
-          foresee={async (how) => foreseeApply({ publish: await loadCopies() }, how, true)}
-          onPublish={copy}
+          onDone={showCopied}
           onClose={() => setIsAsking(false)}
         >
+          <ContentNotice error={copies.error?.message} />
           {flattened.length > 0 && (
             <p class="notice" role="alert">
               {t("flattens", { count: flattened.length, names: flattened.map((pair) => pair.dataId).join(", ") })}

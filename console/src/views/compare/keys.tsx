@@ -2,8 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { api, type Data } from "../../api/client";
-import { type Publishing, startRollout } from "../../api/configs";
-import { foreseeApply } from "../../api/forecasts";
+import { applying } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { toast } from "../../components/dialog";
@@ -45,6 +44,7 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const [preview, setPreview] = useState<Preview>();
   const mayWrite = may("w", "config", of.target);
+  const review = async () => setPreview(await loadPreview(of, chosen));
   const missing = keys.filter((each) => each.state === "missing" && !each.obstacle).map((each) => each.key);
   return (
     <section class="compared-keys">
@@ -84,11 +84,11 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
             text={t("copyKeys", { count: chosen.length, name: of.target })}
             kind="primary"
             isDisabled={!chosen.length}
-            onClick={async () => setPreview(await loadPreview(of, chosen))}
+            onClick={review}
           />
         </p>
       )}
-      {preview && <CopyDialog of={of} preview={preview} onCopied={onCopied} onClose={() => setPreview(undefined)} />}
+      {preview && <CopyDialog of={of} preview={preview} onCopied={onCopied} onOutdated={review} onClose={() => setPreview(undefined)} />}
     </section>
   );
 }
@@ -104,27 +104,24 @@ async function loadPreview(of: KeysProps["of"], chosen: readonly string[]) {
   return { ...promoted, keys, place };
 }
 
-function CopyDialog({ of, preview, onCopied, onClose }: KeysProps & { preview: Preview; onClose: () => void }) {
+interface CopyProps extends KeysProps {
+  preview: Preview;
+  onOutdated: () => Promise<void>;
+  onClose: () => void;
+}
+
+function CopyDialog({ of, preview, onCopied, ...ends }: CopyProps) {
   const { keys, place, content, type, revision, isTemplate } = preview;
-  const publish = [{ ...place, content, type, revision, attributes: { values: String(isTemplate) } }];
-  const copy = async ({ terms, plan }: Publishing) => {
-    if (plan) return startRollout({ publish }, plan, terms);
-    await api.postJson("/nacos/v3/console/cs/apply", { publish }, terms);
-    toast(t("copied", { count: keys.length }));
-    onClose();
-    return onCopied();
-  };
   return (
     <PublishDialog
       title={t("copyKeys", { count: keys.length, name: of.target })}
-      places={[place]}
+      namespace={of.target}
+      {...applying({ publish: [{ ...place, content, type, revision, attributes: { values: String(isTemplate) } }] })}
       action={t("copy")}
       message={t("copyMessage", { here: of.source })}
-      hasSteps
       isWide
-      foresee={(how) => foreseeApply({ publish }, how, true)}
-      onPublish={copy}
-      onClose={onClose}
+      onDone={() => (toast(t("copied", { count: keys.length })), ends.onClose(), onCopied())}
+      {...ends}
     >
       {keys.some((each) => hasMask(each.source ?? "")) && <p class="notice">{t("keysHaveSecret", { name: of.target })}</p>}
       {isTemplate && <p class="muted">{t("templatesText", { name: of.target })}</p>}

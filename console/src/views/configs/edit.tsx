@@ -2,9 +2,9 @@
 
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
-import { api } from "../../api/client";
-import { changedAttributes, type ConfigKey, type ConfigVersion, DEFAULT_GROUP, isSameVersion, isTemplate, keyText, type Terms } from "../../api/configs";
+import { changedAttributes, type ConfigKey, type ConfigVersion, DEFAULT_GROUP, isSameVersion, isTemplate, keyText } from "../../api/configs";
 import { typeOfName } from "../../api/formats";
+import { write } from "../../api/writes";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Show, useData } from "../../components/data";
@@ -90,8 +90,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
     const { type = current.type, ...attributes } = changedAttributes(base, draft);
     endReview({ base: current, draft: { ...current, type, attributes: { ...current.attributes, ...attributes } } });
   };
-  const remove = async (terms: Terms) => {
-    await api.delete("/nacos/v3/console/cs/config", { ...name, ...terms });
+  const leave = () => {
     allowLeaving();
     open("configs");
   };
@@ -169,7 +168,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         onChange={(content) => change(() => ({ content }))}
         isReadOnly={!mayEdit || base.isHidden || Boolean(draft.encryptedDataKey)}
       />
-      {isRemoving && <Removal keys={[name]} onRemove={remove} onClose={() => setIsRemoving(false)} />}
+      {isRemoving && <Removal keys={[name]} write={write.delete("/nacos/v3/console/cs/config", name)} onDone={leave} onClose={() => setIsRemoving(false)} />}
       {reviewed && (
         <Review
           key={reviewed.round}

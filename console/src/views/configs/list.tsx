@@ -3,7 +3,8 @@
 import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, href, namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api, type Data } from "../../api/client";
-import { DEFAULT_GROUP, keyOf, keyText, type Terms } from "../../api/configs";
+import { DEFAULT_GROUP, keyOf, keyText } from "../../api/configs";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { EmptyNamespace } from "../../components/elsewhere";
@@ -194,15 +195,11 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
   const ids = [...selection.value.values()].map((each) => each.id);
   const clear = () => (selection.value = new Map());
   const keys = [...selection.value.values()].map(keyOf);
-  const remove = async (terms: Terms) => {
-    try {
-      await api.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join(), ...terms });
-    } finally {
-      onRemoved(); // a failure may have come after the first removals
-    }
+  const close = () => {
     setIsRemoving(false);
-    clear();
+    onRemoved(); // a failure may have come after the first removals
   };
+  const removal = write.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join() });
   return (
     <div class="selection-bar" role="status">
       {t("selected", { count })}
@@ -214,7 +211,7 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
       <button type="button" onClick={clear}>
         {t("clear")}
       </button>
-      {isRemoving && <Removal keys={keys} onRemove={remove} onClose={() => setIsRemoving(false)} />}
+      {isRemoving && <Removal keys={keys} write={removal} onDone={() => (close(), clear())} onClose={close} />}
     </div>
   );
 }

@@ -1,17 +1,8 @@
 /** The last look before a publication. It merges the draft with everything that others have published meanwhile. */
 
 import { useMemo, useState } from "preact/hooks";
-import {
-  changedAttributes,
-  type ConfigKey,
-  type ConfigVersion,
-  isChangedByOthers,
-  isSameVersion,
-  isTemplate,
-  type Publishing,
-  publishContent,
-} from "../../api/configs";
-import { foreseeContent } from "../../api/forecasts";
+import { changedAttributes, type ConfigKey, type ConfigVersion, isSameVersion, isTemplate, publishing } from "../../api/configs";
+import { useData } from "../../components/data";
 import { PublishDialog } from "../publish/dialog";
 import { Changes } from "./changes";
 import { Comparison } from "./comparison";
@@ -82,20 +73,15 @@ export function Review(props: ReviewProps) {
   /** A merge becomes the draft only when it is complete, so that closing the dialog loses nothing. */
   const editing = (): Editing =>
     obstacle || !isDecided ? { base, draft } : { base: merged && current ? current : base, draft: version };
-  /** While secrets are hidden, only attributes have changed. */
-  const loadPlain = async () => (base.isHidden ? await findPublished(name, "plain") : null) ?? version;
-  const publish = async (how: Publishing) => {
-    // The md5 protects only the content, so the attributes are compared here.
+  // While secrets are hidden, only attributes have changed.
+  const plain = useData(async () => (base.isHidden ? findPublished(name, "plain") : undefined), []);
+  const writes = publishing(name, obstacle ? undefined : base.isHidden ? plain.data : version, current, changedAttributes(current, version));
+  const hasSteps = current?.content !== version.content || isTemplate(current) !== isTemplate(version);
+  const lookAgain = async () => {
     const now = await loadSituation(name, current);
-    if (!isSameVersion(now.current, current)) return onOutdated(editing(), now);
-    try {
-      const rollout = await publishContent(name, await loadPlain(), current, changedAttributes(current, version), how);
-      if (rollout) return rollout;
-    } catch (error) {
-      if (!isChangedByOthers(error)) throw error;
-      return onOutdated(editing(), await loadSituation(name, current));
-    }
-    await onPublished(version);
+    if (isSameVersion(now.current, current)) return;
+    // The answer to this very write may have been lost.
+    await (isSameVersion(now.current, version) ? onPublished(version) : onOutdated(editing(), now));
   };
   const choose = (change: Change, side: Side) => {
     setChoices(new Map(choices).set(change, side));
@@ -109,16 +95,17 @@ export function Review(props: ReviewProps) {
   return (
     <PublishDialog
       title={name.dataId}
-      places={[name]}
+      namespace={name.namespaceId}
       isWide
-      hasSteps={current?.content !== version.content || isTemplate(current) !== isTemplate(version)}
+      write={writes.write}
+      inSteps={hasSteps ? writes.inSteps : undefined}
       isRisky={isDecided && (Boolean(warning) || isRemoved)}
       isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
       message={message}
       onMessage={onMessage}
-      foresee={obstacle ? undefined : async (how) => foreseeContent(name, await loadPlain(), changedAttributes(current, version), how)}
-      inputs={[version.content]}
-      onPublish={publish}
+      worded={warning ? ["unfilled-reference"] : []}
+      onOutdated={lookAgain}
+      onDone={() => onPublished(version)}
       onClose={() => onClose(editing())}
     >
       {(notice || isRepeated) && (
@@ -131,7 +118,7 @@ export function Review(props: ReviewProps) {
           {merged && <Changes changes={merged.changes} author={author} choices={choices} onChoose={choose} />}
           {isDecided && (
             <>
-              <ContentNotice error={pastedMask ?? warning} />
+              <ContentNotice error={plain.error?.message ?? pastedMask ?? warning} />
               <Comparison
                 key={round}
                 labels={[t("current"), t("afterPublishing")]}

@@ -2,7 +2,8 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate, markTemplate, type Publishing } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate, markTemplate } from "../../api/configs";
+import { type Write, write } from "../../api/writes";
 import { useData } from "../../components/data";
 import { toast } from "../../components/dialog";
 import { Difference } from "../../components/editor";
@@ -13,7 +14,7 @@ import { Hidden, HiddenDifference, mayReveal } from "../configs/secrets";
 import { SilentMembers } from "../delivery/silent";
 import { PublishDialog } from "../publish/dialog";
 import { TemplateEditor } from "../values/template_editor";
-import { describe, fixedName, type GrayVersion, type Kind, loadReleases, parameterOf, type Rule, ruleOf } from "./rules";
+import { describe, describeRelease, fixedName, type GrayVersion, type Kind, loadReleases, parameterOf, type Rule, ruleOf } from "./rules";
 import { t } from "./texts";
 
 interface FormProps {
@@ -23,6 +24,7 @@ interface FormProps {
   formal: ConfigVersion | null;
   /** Names of existing releases. */
   names: readonly string[];
+  reload: () => void;
   onEnd: () => void;
 }
 
@@ -37,8 +39,8 @@ function freeName(kind: Kind, names: readonly string[]): string {
   return name;
 }
 
-export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
-  // Changes of others while the form is open must not pass for seen: `casMd5` refuses to replace them.
+export function ReleaseForm({ name, names, reload, onEnd, ...given }: FormProps) {
+  // Changes of others while the form is open must not pass for seen: the dialog names them.
   const [{ release, formal }, setSeen] = useState({ release: given.release, formal: given.formal });
   const [rule, setRule] = useState<Rule>(release ? ruleOf(release.release) : { kind: "percent", text: "10" });
   const [ownName, setOwnName] = useState("");
@@ -55,7 +57,13 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const shownType = encryptedDataKey || isHidden ? "text" : type;
   const hasName = fixedName(rule) === undefined;
   const grayName = release?.release.grayName ?? fixedName(rule) ?? (ownName || freeName(rule.kind, names));
-  const isReplacing = !release && names.includes(grayName);
+  const newer = release && given.release?.release.time !== release.release.time ? given.release : undefined;
+  const findOverlap = () => {
+    if (!release) return names.includes(grayName) ? t("replacesRelease", { name: grayName }) : undefined;
+    if (!given.release) return t("gone", { name: grayName });
+    return newer && t("changedMeanwhile", { author: newer.release.user || t("someone"), clients: describeRelease(newer.release) });
+  };
+  const overlap = findOverlap();
   const warning = findUnfilled(isTemplate(start), hasValues, content);
   const pastedMask = findPastedMask(before, content);
 
@@ -71,26 +79,23 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
     setContent(version?.content ?? "");
     setHasValues(isTemplate(version));
   };
-  /** While secrets are hidden, only the rule has changed. */
-  const loadContent = async () => {
-    if (!isHidden) return { content, encryptedDataKey };
-    const plain = await load("plain");
-    const version = plain.release?.version ?? plain.formal;
+  // While secrets are hidden, only the rule has changed.
+  const plain = useData(async () => {
+    if (!isHidden || !isReviewing) return undefined;
+    const found = await load("plain");
+    const version = found.release?.version ?? found.formal;
     if (!version || version.isHidden || version.md5 !== start?.md5) throw new Error(t("contentChanged"));
     return { content: version.content, encryptedDataKey: version.encryptedDataKey };
-  };
-  const publish = async ({ terms }: Publishing) => {
+  }, [isHidden, isReviewing]);
+  const buildWrite = (): Write | undefined => {
+    const sent = isHidden ? !plain.error && plain.data : { content, encryptedDataKey };
+    if (!sent) return undefined;
     const custom = hasName ? { grayName, ...(release && { grayPriority: release.release.priority }) } : {};
-    const condition = release ? { casMd5: release.release.md5 } : {};
-    const form = { ...name, ...(await loadContent()), type, ...markTemplate(hasValues, [start, formal]), ...parameterOf(rule), ...custom, ...condition, ...terms };
+    const condition = release ? { casMd5: (newer ?? release).release.md5 } : {};
+    const form = { ...name, ...sent, type, ...markTemplate(hasValues, [start, formal]), ...parameterOf(rule), ...custom, ...condition };
     const { grayRuleExp, grayVersion } = parameterOf(rule);
-    if (grayRuleExp && grayVersion) {
-      await api.post("/nacos/v3/console/cs/config/gray", { ...form, grayName, grayRuleExp, grayVersion });
-    } else {
-      await api.post("/nacos/v3/console/cs/config", form);
-    }
-    toast(t("releasePublished"));
-    onEnd();
+    if (grayRuleExp && grayVersion) return write.post("/nacos/v3/console/cs/config/gray", { ...form, grayName, grayRuleExp, grayVersion });
+    return write.post("/nacos/v3/console/cs/config", form);
   };
 
   return (
@@ -134,30 +139,29 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
         <button type="button" onClick={onEnd}>
           {t("cancel")}
         </button>
-        <button type="button" class="primary" disabled={!rule.text || !content} onClick={() => setIsReviewing(true)}>
+        <button type="button" class="primary" disabled={!rule.text || !content} onClick={() => (reload(), setIsReviewing(true))}>
           {t("review")}
         </button>
       </div>
       {isReviewing && (
         <PublishDialog
           title={`${name.dataId}: ${describe(rule)}`}
-          places={[name]}
+          namespace={name.namespaceId}
           isWide
-          isRisky={isReplacing || Boolean(warning)}
+          write={buildWrite()}
+          isRisky={Boolean(overlap ?? warning)}
           isDisabled={Boolean(pastedMask)}
-          onPublish={publish}
+          worded={warning ? ["unfilled-reference"] : []}
+          onOutdated={reload}
+          onDone={() => (toast(t("releasePublished")), onEnd())}
           onClose={() => setIsReviewing(false)}
         >
-          {isReplacing && (
-            <p class="notice" role="alert">
-              {t("replacesRelease", { name: grayName })}
-            </p>
-          )}
-          <ContentNotice error={pastedMask ?? warning} />
+          <ContentNotice error={overlap} />
+          <ContentNotice error={plain.error?.message ?? pastedMask ?? warning} />
           {isHidden ? (
             <HiddenDifference labels={[t("formal"), grayName]} before={formal} after={start} />
           ) : (
-            <Difference labels={[t("formal"), grayName]} before={compared?.content ?? ""} after={content} type={shownType} />
+            <Difference labels={[t(newer ? "present" : "formal"), grayName]} before={(newer?.version ?? compared)?.content ?? ""} after={content} type={shownType} />
           )}
         </PublishDialog>
       )}

@@ -3,19 +3,18 @@
 import { useState } from "preact/hooks";
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isChangedByOthers, type Publishing, type Terms } from "../../api/configs";
-import { foreseeContent } from "../../api/forecasts";
+import { type ConfigKey, type ConfigVersion, currentVersion } from "../../api/configs";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Empty, Show, useData } from "../../components/data";
-import { confirm, Dialog, toast } from "../../components/dialog";
+import { Dialog, toast } from "../../components/dialog";
 import { Icon } from "../../components/icons";
 import { fullTime, Time } from "../../components/time";
 import { may } from "../../session";
 import { Comparison } from "../configs/comparison";
 import { SilentMembers } from "../delivery/silent";
-import { meetRelease } from "../meetings/meetings";
-import { PublishDialog } from "../publish/dialog";
+import { confirmWrite, PublishDialog } from "../publish/dialog";
 import { ReleaseForm } from "./form";
 import { describeRelease, type GrayVersion, isStep, loadReleases, withFormalAttributes } from "./rules";
 import { t } from "./texts";
@@ -65,7 +64,7 @@ export default function Releases() {
           if (edited) {
             const release = releases.find((each) => each.release.grayName === edited && !isStep(each.release));
             const names = releases.map((each) => each.release.grayName);
-            return <ReleaseForm key={edited} name={key} release={release} formal={formal} names={names} onEnd={end} />;
+            return <ReleaseForm key={edited} name={key} release={release} formal={formal} names={names} reload={loaded.reload} onEnd={end} />;
           }
           if (!releases.length) {
             return (
@@ -105,8 +104,8 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
   const end = async () => {
     const title = t("endTitle", { name: release.grayName });
     const text = formal ? t("endText") : t("endWithoutFormal");
-    if (!(await confirm({ title, namespace: name.namespaceId, text, action: t("end"), isDangerous: true }))) return;
-    await api.delete("/nacos/v3/console/cs/config/gray", { ...name, grayName: release.grayName });
+    const ending = write.delete("/nacos/v3/console/cs/config/gray", { ...name, grayName: release.grayName, ...(may("r", "config") && { casMd5: release.md5 }) });
+    if (!(await confirmWrite({ title, namespace: name.namespaceId, write: ending, children: text, action: t("end"), isDangerous: true }))) return;
     toast(t("ended", { name: release.grayName }));
     reload();
   };
@@ -155,60 +154,31 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
   );
 }
 
-interface Review {
-  of: GrayVersion;
-  formal: ConfigVersion | null;
-  isRepeated: boolean;
-}
-
 /** Give a release to all clients. The dialog keeps the versions that it shows, so that no other one is published. */
 function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: string; reload: () => void }) {
-  const [shown, setShown] = useState<Review>();
-  const review = async (isRepeated: boolean) => {
+  const [shown, setShown] = useState<{ of: GrayVersion; formal: ConfigVersion | null }>();
+  const review = async () => {
     const formal = await currentVersion(name, "hide"); // first: a change after it must not be missing in the warning
     const of = (await loadReleases(name, "hide")).find((each) => each.release.grayName === grayName);
-    setShown(of && { of, formal, isRepeated });
     if (!of) throw new Error(t("gone", { name: grayName }));
-  };
-  /** A promotion publishes the content of its release, which therefore hides nothing. */
-  const foresee = async ({ version }: GrayVersion, how: Publishing) => {
-    const plain = version.isHidden ? (await loadReleases(name, "plain")).find((each) => each.release.grayName === grayName) : undefined;
-    const forecast = await foreseeContent(name, plain?.version ?? version, {}, how);
-    return { ...forecast, meetings: (forecast.meetings ?? []).filter((each) => each.id !== meetRelease(name, grayName).id) };
-  };
-  const promote = async ({ of, formal }: Review, terms: Terms) => {
-    if ((await currentVersion(name, "hide"))?.md5 !== formal?.md5) return review(true);
-    try {
-      await api.post("/nacos/v3/console/cs/config/gray/promote", { ...name, grayName, casMd5: of.release.md5, ...terms });
-    } catch (error) {
-      if (!isChangedByOthers(error)) throw error;
-      return review(true);
-    }
-    toast(t("promoted", { name: grayName }));
-    setShown(undefined);
-    reload();
+    setShown({ of, formal });
   };
   const change = shown?.of.formalChange;
   return (
     <>
-      <ActionButton text={t("promote")} onClick={() => review(false)} />
+      <ActionButton text={t("promote")} onClick={review} />
       {shown && (
         <PublishDialog
           title={`${name.dataId}: ${t("promoteTitle", { name: grayName })}`}
-          places={[name]}
+          namespace={name.namespaceId}
           isWide
+          write={write.post("/nacos/v3/console/cs/config/gray/promote", { ...name, grayName, casMd5: shown.of.release.md5 })}
           action={t("promote")}
           worded={change ? ["undoes-change"] : []}
-          foresee={(how) => foresee(shown.of, how)}
-          inputs={[shown]}
-          onPublish={({ terms }) => promote(shown, terms)}
+          onOutdated={review}
+          onDone={() => (toast(t("promoted", { name: grayName })), setShown(undefined), reload())}
           onClose={() => setShown(undefined)}
         >
-          {shown.isRepeated && (
-            <p class="notice" role="alert">
-              {t("changedMeanwhile")}
-            </p>
-          )}
           {change && (
             <p class="notice" role="alert">
               {t("formalChanged", { author: change.user || t("someone"), time: fullTime(change.time) })}

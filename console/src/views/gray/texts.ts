@@ -10,8 +10,8 @@ export const t = textsOf({
   cancel: ["Cancel", "取消"],
   change: ["Change", "修改"],
   changedMeanwhile: [
-    "Someone else has published in the meantime. Check the difference again.",
-    "在此期间其他人进行了发布。请重新检查差异。",
+    "{author} changed this gray release while you were editing ({clients}). Publishing replaces that change.",
+    "您编辑期间，{author} 修改了此灰度发布（{clients}）。发布将覆盖该修改。",
   ],
   clients: ["Clients", "客户端"],
   commas: ["Separated by commas", "用逗号分隔"],
@@ -56,6 +56,7 @@ export const t = textsOf({
   noneHere: ["This configuration has no gray releases", "此配置没有灰度发布"],
   noneText: ["Open a configuration to create one.", "打开一个配置即可创建。"],
   percentOf: ["{share} % of the clients", "{share}% 的客户端"],
+  present: ["Present gray release", "当前的灰度版本"],
   promote: ["Release to all", "全量发布"],
   promoted: ["{name} is the version for all others now", "{name} 现已成为正式版本"],
   promoteTitle: ["Give {name} to all clients", "将 {name} 发布到所有客户端"],

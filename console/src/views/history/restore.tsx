@@ -2,18 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { open } from "../../address";
-import {
-  changedAttributes,
-  type ConfigKey,
-  type ConfigVersion,
-  currentVersion,
-  isChangedByOthers,
-  isSameVersion,
-  isTemplate,
-  type Publishing,
-  publishContent,
-} from "../../api/configs";
-import { foreseeContent } from "../../api/forecasts";
+import { changedAttributes, type ConfigKey, type ConfigVersion, currentVersion, isTemplate, publishing } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { toast } from "../../components/dialog";
 import { Checkbox } from "../../components/fields";
@@ -24,46 +13,29 @@ import { versionOf } from "./differences";
 import type { Change } from "./operation";
 import { t } from "./texts";
 
-interface Review {
-  current: ConfigVersion | null;
-  restored: ConfigVersion;
-  hasConflict: boolean;
-}
-
 /** A version from before the first schema does not remove the current one. */
 function keepingSchema(restored: ConfigVersion, current: ConfigVersion | null): ConfigVersion {
   const schema = restored.attributes.schema || current?.attributes.schema || "";
   return { ...restored, attributes: { ...restored.attributes, schema } };
 }
 
+interface RestoreProps {
+  name: ConfigKey;
+  change: Change;
+  reload: () => void;
+}
+
 /** Publish an old version again. The difference to the current one is shown first. */
-export function Restore({ name, change, reload }: { name: ConfigKey; change: Change; reload: () => void }) {
-  const [shown, setShown] = useState<Review>();
+export function Restore({ name, change, reload }: RestoreProps) {
+  const [shown, setShown] = useState<Record<"current" | "plain", ConfigVersion | null> & { restored: ConfigVersion }>();
   const [isConfirmed, setIsConfirmed] = useState(false);
-  const load = () => currentVersion(name, "hide");
-  const loadPlain = async ({ current, restored }: Review) =>
-    keepingSchema(restored.isHidden ? ((await versionOf(name, change.id, "plain")) ?? restored) : restored, current);
-  const review = async () => {
-    const restored = await versionOf(name, change.id, "hide");
+  const load = async () => {
+    const [restored, current] = await Promise.all([versionOf(name, change.id, "hide"), currentVersion(name, "hide")]);
+    const plain = restored?.isHidden ? await versionOf(name, change.id, "plain") : restored;
     setIsConfirmed(false);
-    if (restored) setShown({ current: await load(), restored, hasConflict: false });
+    if (restored) setShown({ current, restored: keepingSchema(restored, current), plain: plain && keepingSchema(plain, current) });
   };
-  const foresee = async (review: Review, how: Publishing) => {
-    const version = await loadPlain(review);
-    return foreseeContent(name, version, changedAttributes(review.current, version), how);
-  };
-  const restore = async (review: Review, how: Publishing) => {
-    const { current, restored } = review;
-    const now = await load(); // the md5 protects only the content
-    if (!isSameVersion(now, current)) return setShown({ current: now, restored, hasConflict: true });
-    try {
-      const version = await loadPlain(review);
-      const rollout = await publishContent(name, version, current, changedAttributes(current, version), how);
-      if (rollout) return rollout;
-    } catch (error) {
-      if (!isChangedByOthers(error)) throw error;
-      return setShown({ current: await load(), restored, hasConflict: true });
-    }
+  const showRestored = () => {
     toast(t("restored", { name: name.dataId }));
     setShown(undefined);
     reload();
@@ -72,24 +44,18 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
   const endsTemplate = shown !== undefined && isTemplate(shown.current) && !isTemplate(shown.restored);
   return (
     <>
-      <ActionButton text={t("restore")} icon="history" onClick={review} />
+      <ActionButton text={t("restore")} icon="history" onClick={load} />
       {shown && (
         <PublishDialog
           title={`${name.dataId}: ${t("restoreTitle", { time: fullTime(change.time) })}`}
-          places={[name]}
+          namespace={name.namespaceId}
           isWide
-          hasSteps
+          {...publishing(name, shown.plain, shown.current, changedAttributes(shown.current, shown.plain ?? shown.restored))}
           isDisabled={endsTemplate && !isConfirmed}
-          foresee={(how) => foresee(shown, how)}
-          inputs={[shown]}
-          onPublish={(how) => restore(shown, how)}
+          onOutdated={load}
+          onDone={showRestored}
           onClose={() => setShown(undefined)}
         >
-          {shown.hasConflict && (
-            <p class="notice" role="alert">
-              {t("conflict")}
-            </p>
-          )}
           <p>{t(change.operation === "D" ? "publishesRemoved" : "publishesAfter", { time: fullTime(change.time) })}</p>
           {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}
           {endsTemplate && (
@@ -98,11 +64,7 @@ export function Restore({ name, change, reload }: { name: ConfigKey; change: Cha
               <Checkbox label={t("confirmPlain")} isChecked={isConfirmed} onChange={setIsConfirmed} />
             </div>
           )}
-          <Comparison
-            labels={[t("publishedNow"), t("afterRestore")]}
-            before={shown.current}
-            after={keepingSchema(shown.restored, shown.current)}
-          />
+          <Comparison labels={[t("publishedNow"), t("afterRestore")]} before={shown.current} after={shown.restored} />
         </PublishDialog>
       )}
     </>

@@ -5,10 +5,6 @@ export const t = textsOf({
   changed: ["Changed", "已修改"],
   compareWith: ["Compare with", "比较对象"],
   confirmPlain: ["Restore it as a plain content", "仍恢复为普通内容"],
-  conflict: [
-    "Someone else has changed this configuration in the meantime. This is the difference to the new version.",
-    "在此期间，其他人已修改此配置。以下是与新版本的差异。",
-  ],
   created: ["Created", "已创建"],
   current: ["Current", "当前"],
   difference: ["Difference", "差异"],

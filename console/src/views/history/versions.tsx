@@ -115,7 +115,10 @@ async function loadSides(name: ConfigKey, change: Change, other: string, signal:
 }
 
 function ShownChange({ name, change, changes, reload }: ShownProps) {
-  const other = queryValue("with", BEFORE);
+  const isCurrent = change === changes.find((each) => !each.grayName) && change.exists;
+  // No version is compared with itself.
+  const wanted = queryValue("with", BEFORE);
+  const other = wanted === String(change.id) ? (isCurrent ? BEFORE : CURRENT) : wanted;
   const sides = useData((signal) => loadSides(name, change, other, signal), [change.id, other]);
   const options = [
     { value: BEFORE, text: t("withBefore") },
@@ -124,7 +127,6 @@ function ShownChange({ name, change, changes, reload }: ShownProps) {
       .filter((each) => each !== change)
       .map((each) => ({ value: String(each.id), text: [fullTime(each.time), each.user].filter(Boolean).join(" · ") })),
   ];
-  const isCurrent = change === changes.find((each) => !each.grayName) && change.exists;
   return (
     <>
       <div class="change-actions">

@@ -3,7 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { ApiError } from "../../api/client";
-import { type ConfigKey, DEFAULT_GROUP, keyText, type Publishing } from "../../api/configs";
+import { type ConfigKey, DEFAULT_GROUP, keyText } from "../../api/configs";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Empty } from "../../components/data";
@@ -20,7 +20,7 @@ import { Trouble } from "../changes/trouble";
 import { columnsOf } from "./columns";
 import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
 import { KeyHistory } from "./history";
-import { loadPreview, type Preview, publishKeys, Review } from "./review";
+import { loadPreview, type Preview, Review } from "./review";
 import { t } from "./texts";
 import { listSpellings } from "./types";
 import { ValueDialog } from "./value";
@@ -90,16 +90,14 @@ function Keys({ name }: { name: ConfigKey }) {
     setDrafts((before) => new Map([...before].map(([key, draft]) => [key, (draft === preview?.drafts.get(key) && revised.get(key)) || draft])));
     setPreview((shown) => shown && loaded); // the user may have closed it meanwhile
   };
-  const publish = async (reviewed: Drafts, how: Publishing) => {
-    const result = await unlessOutdated(() => publishKeys(name, reviewed, how));
-    if (!result || result.state === "running") return result;
-    toast(result.state === "unchanged" ? t("unchanged") : t("published", { name: name.dataId }));
+  const showPublished = (reviewed: Drafts, state: string) => {
+    toast(state === "unchanged" ? t("unchanged") : t("published", { name: name.dataId }));
     // The user may have typed more while the difference was loading.
     setDrafts((before) => new Map([...before].filter(([key, draft]) => reviewed.get(key) !== draft)));
     setPreview(undefined);
     setMessage("");
     setShowsEdited(false);
-    return list.reload();
+    list.reload();
   };
   useShortcut("Mod+s", t("review"), () => void review().catch(toastError));
 
@@ -173,7 +171,8 @@ function Keys({ name }: { name: ConfigKey }) {
           message={message}
           onMessage={setMessage}
           onRevise={revise}
-          onPublish={(how) => publish(preview.drafts, how)}
+          onOutdated={() => revise(preview.drafts)}
+          onDone={({ state }) => showPublished(preview.drafts, state)}
           onClose={() => setPreview(undefined)}
         />
       )}

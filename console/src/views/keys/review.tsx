@@ -2,8 +2,10 @@
 
 import { useRef } from "preact/hooks";
 import { api } from "../../api/client";
-import { type ConfigKey, parametersOf, type Publishing } from "../../api/configs";
+import { type ConfigKey, parametersOf } from "../../api/configs";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
+import { addsReferences } from "../../components/references";
 import { WithCode } from "../../components/with_code";
 import { otherWarnings } from "../meetings/receipt";
 import { PublishDialog } from "../publish/dialog";
@@ -16,11 +18,13 @@ import { describeWarning, type Warning } from "./warnings";
 export type Preview = Awaited<ReturnType<typeof loadPreview>>;
 
 export async function loadPreview(name: ConfigKey, drafts: Drafts) {
-  return { ...(await api.postJson(KEY, toRequest(drafts), { ...name, dryRun: true })), drafts };
+  return { ...(await api.postJson(KEY, toRequest(drafts), toQuery(name, drafts))), drafts };
 }
 
-export function publishKeys(name: ConfigKey, drafts: Drafts, { terms, plan }: Publishing, dryRun?: true) {
-  return api.postJson(KEY, { ...toRequest(drafts), ...(plan && { plan: parametersOf(plan) }) }, { ...name, ...terms, dryRun });
+/** A new reference to a value makes a template. */
+function toQuery(name: ConfigKey, drafts: Drafts) {
+  const values = [...drafts.values()].some(({ value, seen }) => addsReferences(seen.stored?.value ?? "", value ?? ""));
+  return { ...name, ...(values && { values }) };
 }
 
 interface ReviewProps {
@@ -30,13 +34,15 @@ interface ReviewProps {
   onMessage: (message: string) => void;
   /** Review these drafts instead. */
   onRevise: (drafts: Drafts) => Promise<void>;
-  onPublish: (how: Publishing) => Promise<{ changeId: string } | void>;
+  onOutdated: () => Promise<void>;
+  onDone: (result: { state: string }) => void;
   onClose: () => void;
 }
 
 export function Review({ name, preview, onRevise, ...dialog }: ReviewProps) {
   const { state, changes, difference, drafts } = preview;
   const isUnchanged = state === "unchanged";
+  const [request, query] = [toRequest(drafts), toQuery(name, drafts)];
   const warnings = listWarnings(preview);
   const result = useRef<HTMLElement>(null);
   const revise = async (revised: Drafts) => {
@@ -47,14 +53,13 @@ export function Review({ name, preview, onRevise, ...dialog }: ReviewProps) {
     <PublishDialog
       {...dialog}
       title={t("reviewTitle", { count: changes.length, name: name.dataId })}
-      places={[name]}
+      namespace={name.namespaceId}
       isWide
-      hasSteps
-      worded={isUnchanged ? [] : warnings.filter((each) => each.needsConsent).map((each) => each.code)}
-      isDisabled={isUnchanged}
-      foresee={(how) => publishKeys(name, drafts, how, true)}
-      inputs={[drafts]}
+      write={isUnchanged ? undefined : write.json(KEY, request, query)}
+      inSteps={(plan) => write.json(KEY, { ...request, plan: parametersOf(plan) }, query)}
+      worded={warnings.filter((each) => each.needsConsent).map((each) => each.code)}
     >
+      {query.values && <p class="muted">{t("fillsValues")}</p>}
       {warnings.map((each) => (
         <Notice key={each.text} warning={each} drafts={drafts} onRevise={revise} />
       ))}

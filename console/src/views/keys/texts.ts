@@ -24,6 +24,7 @@ export const t = textsOf({
   empty: ["(empty)", "（空）"],
   exists: ["This key exists already.", "此配置项已存在。"],
   falseSwitch: ["This is a text, not a boolean. A program may take any text for true.", "这是文本，不是布尔值。程序可能把任何文本都当作真。"],
+  fillsValues: ["This refers to a value, so the configuration is a template: clients get the text of the value.", "此更改引用了变量，因此该配置是模板：客户端将获得变量的值。"],
   filter: ["Filter keys", "筛选配置项"],
   historyOf: ["History of {key}", "{key} 的历史"],
   isComplete: ["There are no earlier changes.", "没有更早的变更。"],

@@ -3,8 +3,9 @@
 import { useState } from "preact/hooks";
 import { queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { Empty, Show, useData } from "../../components/data";
-import { confirm, Dialog, toast, toastError } from "../../components/dialog";
+import { Dialog, toast } from "../../components/dialog";
 import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { IconButton } from "../../components/icon_button";
@@ -12,6 +13,7 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
 import { isAdministrator } from "../../session";
+import { confirmWrite } from "../publish/dialog";
 import { t } from "./texts";
 
 type Found = Data<"/nacos/v3/console/core/lock/list">;
@@ -42,15 +44,10 @@ function Locks({ found, isFiltered, reload }: { found: Found; isFiltered: boolea
   const rows = useLocalRows(found.locks, (each, column) => each[column as Sortable]);
   const [openId, setOpenId] = useState<string>();
   const open = found.locks.find((each) => idOf(each) === openId);
-  const release = async ({ key, type, owner }: Lock) => {
-    const text = t("releaseText", { owner: owner || t("theOwner") });
-    if (!(await confirm({ title: t("releaseTitle", { key }), text, action: t("release"), isDangerous: true }))) return;
-    try {
-      await api.delete("/nacos/v3/console/core/lock", { key, type });
-      toast(t("released", { key }));
-    } catch (error) {
-      toastError(error);
-    }
+  const release = async ({ key, type, owner, token }: Lock) => {
+    const texts = { title: t("releaseTitle", { key }), children: t("releaseText", { owner: owner || t("theOwner") }), action: t("release") };
+    const releasing = write.delete("/nacos/v3/console/core/lock", { key, type, token });
+    if (await confirmWrite({ ...texts, write: releasing, isDangerous: true })) toast(t("released", { key }));
     reload();
   };
   const releaseColumn: Column<Lock> = {

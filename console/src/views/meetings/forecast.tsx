@@ -1,95 +1,116 @@
-/** The forecast in a dialog. It follows the choices of the user, and is asked again just before the write. */
+/** The node's forecast of a write. It ends as soon as the write is another one. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { confirming, Objected, type Objection } from "../../api/client";
-import type { Publishing } from "../../api/configs";
-import type { Foresee, Meeting } from "../../api/forecasts";
+import { href } from "../../address";
+import type { ApiError } from "../../api/client";
+import { foresee, identify, type Picture, type Terms, type Write } from "../../api/writes";
+import { ActionButton } from "../../components/buttons";
 import { toApiError } from "../../components/data";
 import { WithCode } from "../../components/with_code";
+import { may } from "../../session";
 import { Objections } from "../objections/objections";
-import { isHarmless, MeetingsNotice, nameOf, UnknownMeetings } from "./meetings";
+import { type Abort, isHarmless, MeetingsNotice, nameOf } from "./meetings";
 import { t } from "./texts";
 
 /** The user may still be typing. */
 const PAUSE_MS = 300;
-const REFUSALS = [400, 409];
 /** The codes of the objections that the meetings word. */
 const OF_MEETINGS = ["ends-change", "revives-change", "overtaken"];
 
-interface Shown {
-  meetings: readonly Meeting[];
-  objections: readonly Objection[];
-  refusal?: string;
-  /** Why there is no forecast. */
-  failure?: string;
-  /** The user has confirmed before all this was shown. */
-  isNews?: boolean;
+export interface Forecast {
+  picture?: Picture;
+  /** The node would refuse the write, or has not answered. */
+  error?: ApiError;
 }
 
-async function ask(foresee: Foresee | undefined, how: Publishing, known: readonly Objection[] = []): Promise<Shown> {
-  const { review, reviewAt } = how.terms;
-  // An override is a write that is made now. The node wants a reason, which the user may not have typed yet.
-  const later = review && review !== "override" && { review, ...(reviewAt && { reviewAt }) };
-  const terms = { changeMessage: "forecast", ...later, ...(known.length > 0 && { force: confirming(known) }) };
+export async function loadForecast(write: Write, terms: Terms): Promise<Forecast> {
   try {
-    const { meetings = [], objections = known, refusal = "" } = (await foresee?.({ terms, plan: how.plan })) ?? {};
-    return { meetings, objections, refusal };
+    // The node wants a reason, which the user may not have typed yet.
+    return { picture: await foresee(write, { ...terms, ...(terms.review && { changeMessage: "forecast" }) }) };
   } catch (error) {
-    // The dry run of an undo names its meetings only after a confirmation.
-    if (error instanceof Objected) return ask(foresee, how, [...known, ...error.objections]);
-    const { status, message } = toApiError(error);
-    return { meetings: [], objections: [], ...(REFUSALS.includes(status) ? { refusal: message } : { failure: message }) };
+    return { error: toApiError(error) };
   }
 }
 
-export function isOfMeeting({ code }: Objection): boolean {
-  return OF_MEETINGS.includes(code);
+/** Return the forecast of this write; none while it loads. `load` asks at once, also for other terms. */
+export function useForecast(write: Write | undefined, terms: Terms = {}) {
+  const keyFor = (given: Terms) => identify(write) + JSON.stringify(given);
+  const key = keyFor(terms);
+  const [loaded, setLoaded] = useState<Forecast & { key: string }>();
+  const asked = useRef<{ key: string }>(undefined);
+  const load = async (given = terms): Promise<Forecast> => {
+    const own = (asked.current = { key: keyFor(given) });
+    const found = write ? await loadForecast(write, given) : {};
+    if (asked.current === own) setLoaded({ ...found, ...own });
+    return found;
+  };
+  useEffect(() => {
+    const timer = setTimeout(() => asked.current?.key !== key && load(), asked.current ? PAUSE_MS : 0);
+    return () => clearTimeout(timer);
+  }, [key]);
+  const shown: Forecast = loaded?.key === key ? loaded : {};
+  useReturn(() => shown.error && load());
+  return { ...shown, load };
 }
 
-/**
- * Return the notice for a write, and `confirm`. That returns the choices with the confirmation of all that the user has
- * seen, or nothing if there is news. `worded` has the codes of the objections that the dialog shows by itself.
- */
-export function useForecast(foresee: Foresee | undefined, how: Publishing, inputs: readonly unknown[], worded: readonly string[] = []) {
-  const [shown, setShown] = useState<Shown>({ meetings: [], objections: [] });
-  const listOwn = ({ objections }: Shown) => objections.filter((each) => !isOfMeeting(each) && !worded.includes(each.code));
-  const askedCount = useRef(0);
-  const update = async () => {
-    const number = ++askedCount.current;
-    const found = await ask(foresee, how);
-    if (number === askedCount.current) setShown(found);
-  };
-  const timer = useRef<ReturnType<typeof setTimeout>>(undefined);
+/** Call a function when the user returns from another tab, in which a remedy may have opened. */
+export function useReturn(call: () => unknown): void {
   useEffect(() => {
-    timer.current = setTimeout(update, askedCount.current ? PAUSE_MS : 0);
-    return () => clearTimeout(timer.current);
-  }, [how.terms.review, how.terms.reviewAt, Boolean(how.plan), ...inputs]);
+    addEventListener("focus", call);
+    return () => removeEventListener("focus", call);
+  });
+}
 
-  const confirm = async (chosen: Publishing): Promise<Publishing | undefined> => {
-    clearTimeout(timer.current);
-    askedCount.current++;
-    const listNames = (of: Shown) => [...of.meetings.filter((each) => !isHarmless(each)).map(nameOf), ...listOwn(of).map((each) => each.text)];
-    const seen = new Set(listNames(shown));
-    const { meetings, objections } = await ask(foresee, chosen);
-    const isNews = listNames({ meetings, objections }).some((each) => !seen.has(each));
-    setShown({ meetings, objections, isNews }); // the write reports its own refusal or failure
-    const force = confirming([...objections, ...worded.map((code) => ({ code }))]);
-    return isNews ? undefined : { ...chosen, terms: { ...chosen.terms, ...(force && { force }) } };
-  };
-  const notice = (
+/** Return all that a user must have read before the write. */
+export function listDoubts(picture: Picture | undefined): string[] {
+  const { meetings = [], objections = [] } = picture ?? {};
+  return [...meetings.filter((each) => !isHarmless(each)).map(nameOf), ...objections.map((each) => each.text)];
+}
+
+interface NoticeProps extends Forecast {
+  /** The codes of the objections that the view words by itself. */
+  worded?: readonly string[] | undefined;
+  onAbort?: Abort;
+}
+
+export function ForecastNotice({ picture, error, worded = [], onAbort }: NoticeProps) {
+  if (error) {
+    return (
+      <p class="notice" role="alert">
+        <span>
+          {!error.isWorded && `${t(error.isRefusal ? "refused" : "unknown")} `}
+          <WithCode text={error.message} />
+        </span>
+        <Remedy error={error} onAbort={onAbort} />
+      </p>
+    );
+  }
+  return (
     <>
-      {shown.isNews && <strong role="alert">{t("notMade")}</strong>}
-      {shown.failure !== undefined && <UnknownMeetings reason={shown.failure} />}
-      {shown.refusal && (
-        <p class="notice" role="alert">
-          <span>
-            {t("refused")} <WithCode text={shown.refusal} />
-          </span>
+      <Objections of={picture?.objections.filter(({ code }) => !OF_MEETINGS.includes(code) && !worded.includes(code)) ?? []} />
+      <MeetingsNotice of={picture?.meetings ?? []} onAbort={onAbort} />
+      {picture?.warnings.map((each) => (
+        <p key={each} class="muted">
+          {each}
         </p>
-      )}
-      <Objections of={listOwn(shown)} />
-      <MeetingsNotice of={shown.meetings} onAborted={update} />
+      ))}
     </>
   );
-  return { notice, confirm, hasObjections: shown.objections.length > 0 || worded.length > 0 };
+}
+
+/** Links open a new tab, so that the draft of the user stays. */
+function Remedy({ error: { reason }, onAbort }: { error: ApiError; onAbort: Abort | undefined }) {
+  const { code, id, namespace = "", value = "" } = reason;
+  const link = (text: string, to: string) => (
+    <a href={to} target="_blank" rel="noopener">
+      {text}
+    </a>
+  );
+  return (
+    <>
+      {id && link(t("show", { id }), href("change", { namespace, id }))}
+      {id && code === "rolling-out" && onAbort && <ActionButton text={t("abort")} onClick={() => onAbort(id, namespace)} />}
+      {code === "missing-value" && may("w", "value", namespace) && link(t("create", { value }), href("values", { namespace, new: value }))}
+    </>
+  );
 }

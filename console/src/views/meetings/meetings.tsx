@@ -1,13 +1,11 @@
 /** The open changes and gray releases that a write meets. The node decides their fate, and this only words it. */
 
-import { useState } from "preact/hooks";
 import { href } from "../../address";
 import { api } from "../../api/client";
-import { type ConfigKey, keyOf } from "../../api/configs";
-import type { Meeting } from "../../api/forecasts";
+import type { ConfigKey } from "../../api/configs";
+import type { Meeting } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { useData } from "../../components/data";
-import { confirm, toast } from "../../components/dialog";
 import { may } from "../../session";
 import { t } from "./texts";
 
@@ -30,8 +28,6 @@ const TEXTS = {
   "ends": "someLoseIt",
 } as const satisfies Record<Meeting["effect"], string>;
 
-export const EFFECTS = Object.keys(TEXTS) as Meeting["effect"][];
-
 /** The start of the id of a gray release. */
 const GRAY = "gray:";
 /** Clients are counted for this number of gray releases: each count is a question to all members. */
@@ -51,9 +47,11 @@ export function meetRelease({ namespaceId, groupName, dataId }: ConfigKey, grayN
   return { id: GRAY + grayName, item: `${namespaceId}/${groupName}/${dataId}`, effect: isRemoval ? "ends" : "hidden-by", isRollout: false };
 }
 
+export type Abort = (id: string, namespace: string) => Promise<unknown>;
+
 interface MeetingsProps {
   of: readonly Meeting[];
-  onAborted?: () => void;
+  onAbort?: Abort | undefined;
 }
 
 export function MeetingsNotice(props: MeetingsProps) {
@@ -66,15 +64,7 @@ export function MeetingsNotice(props: MeetingsProps) {
   );
 }
 
-export function UnknownMeetings({ reason }: { reason: string }) {
-  return (
-    <p class="notice" role="alert">
-      {t("unknown", { reason })}
-    </p>
-  );
-}
-
-export function Meetings({ of, onAborted }: MeetingsProps) {
+export function Meetings({ of, onAbort }: MeetingsProps) {
   const lines = new Map(of.map((each) => [nameOf(each), each]));
   return (
     <ul class="meetings" tabIndex={0}>
@@ -84,7 +74,7 @@ export function Meetings({ of, onAborted }: MeetingsProps) {
           {meeting.id.startsWith(GRAY) ? (
             <OfRelease meeting={meeting} isCounted={index < COUNTED_MAX} />
           ) : (
-            <OfChange meeting={meeting} onAborted={onAborted} />
+            <OfChange meeting={meeting} onAbort={onAbort} />
           )}
         </li>
       ))}
@@ -119,27 +109,15 @@ function OfRelease({ meeting: { id, item, effect }, isCounted }: { meeting: Meet
   return <Sentence text={text} id={grayName} link={href("releases", { namespace: namespaceId, group: groupName, name: dataId })} />;
 }
 
-function OfChange({ meeting, onAborted }: { meeting: Meeting; onAborted: (() => void) | undefined }) {
+function OfChange({ meeting, onAbort }: { meeting: Meeting; onAbort: Abort | undefined }) {
   const { id, item, effect, isRollout } = meeting;
   const [namespace = ""] = item.split("/");
-  const [isAborted, setIsAborted] = useState(false);
   const isOvertaken = isRollout && effect === "overtaken-by";
-  const abort = async () => {
-    if (!(await confirm({ title: t("abortTitle", { id }), namespace, text: t("abortText"), action: t("abort"), isDangerous: true }))) return;
-    // An undo would abort it too, but also take it back if it has finished meanwhile.
-    const running = await api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: "*" });
-    const rollout = running.find((each) => each.changeId === id && !each.endTime);
-    if (!rollout) throw new Error(t("hasEnded", { id }));
-    await api.post("/nacos/v3/console/cs/rollout/abort", { ...keyOf(rollout), id: rollout.id });
-    toast(t("aborted", { id }));
-    setIsAborted(true);
-    onAborted?.();
-  };
-  const text = t(isAborted ? "aborted" : isOvertaken ? "overtakenByRollout" : TEXTS[effect]);
+  const text = t(isOvertaken ? "overtakenByRollout" : TEXTS[effect]);
   return (
     <>
       <Sentence text={text} id={id} link={href("change", { namespace, id })} />{" "}
-      {isOvertaken && !isAborted && <ActionButton text={t("abort")} onClick={abort} />}
+      {isOvertaken && onAbort && <ActionButton text={t("abort")} onClick={() => onAbort(id, namespace)} />}
     </>
   );
 }

@@ -1,14 +1,14 @@
 /** Shows what the node says after a write. No view needs to know of it. */
 
-import type { Meeting } from "../../api/forecasts";
-import { checked, fields, isFlag, isText, listOf, mapOf, oneOf, optional } from "../../api/shapes";
+import { checked, fields, isText, listOf, mapOf, optional } from "../../api/shapes";
+import { isMeeting } from "../../api/writes";
 import { toast } from "../../components/dialog";
 import { WithCode } from "../../components/with_code";
 import { describeWarning } from "../keys/warnings";
-import { EFFECTS, isHarmless, Meetings } from "./meetings";
+import { abortRollout } from "../publish/dialog";
+import { isHarmless, Meetings } from "./meetings";
 import { t } from "./texts";
 
-const isMeeting = fields<Meeting & { text: string }>({ id: isText, item: isText, effect: oneOf(EFFECTS), isRollout: isFlag, text: isText });
 const isCoded = fields({ code: isText, text: isText, key: isText, arguments: mapOf(isText) });
 const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)), codedWarnings: optional(listOf(isCoded)) });
 
@@ -24,7 +24,7 @@ export function showReceipt(receipt: unknown): void {
   const warnings = otherWarnings(found.warnings ?? [], meetings).map((text) => coded.get(text) ?? text);
   const details = (
     <>
-      {meetings.length > 0 && <Meetings of={meetings} />}
+      {meetings.length > 0 && <Meetings of={meetings} onAbort={abortRollout} />}
       {warnings.map((each) => (
         <p key={each}>
           <WithCode text={each} />

@@ -1,7 +1,6 @@
-/** Words the objections of the node, and asks about those that no dialog has shown before the write. */
+/** Words the objections of the node. */
 
-import type { Objection } from "../../api/client";
-import { confirm } from "../../components/dialog";
+import type { Objection } from "../../api/writes";
 import { WithCode } from "../../components/with_code";
 import { describeWarning } from "../keys/warnings";
 import { t } from "./texts";
@@ -33,7 +32,8 @@ const TEXTS = {
 } as const;
 
 /** An objection that the console cannot word keeps the text of the node. */
-function describe({ code, text, item = "", arguments: given = {} }: Objection): string {
+function describe({ code, text, item, ...rest }: Objection): string {
+  const given = rest.arguments ?? {};
   if (given.key !== undefined) return describeWarning({ code, text, key: given.key, arguments: given });
   const name = Object.entries(TEXTS).find(([each]) => each === (given.kind ? `${code}-${given.kind}` : code))?.[1];
   const values = { ...(item && { name: item.slice(item.lastIndexOf("/") + 1) }), ...given };
@@ -53,9 +53,4 @@ export function Objections({ of }: { of: readonly Objection[] }) {
       </ul>
     </div>
   );
-}
-
-export function askAbout(objections: readonly Objection[]): Promise<boolean> {
-  const namespace = objections.flatMap(({ item }) => (item ? item.split("/", 1) : []));
-  return confirm({ title: t("title"), namespace, text: <Objections of={objections} />, action: t("goOn"), isDangerous: true });
 }

@@ -38,6 +38,4 @@ export const t = textsOf({
     "{name} 未启用变量填入，客户端将原样获得 `{reference}`。",
   ],
   unknownNamespace: ["The namespace {namespace} does not exist.", "命名空间 {namespace} 不存在。"],
-  goOn: ["Go on anyway", "仍然继续"],
-  title: ["This looks like a mistake", "此操作可能有误"],
 });

@@ -1,174 +1,218 @@
-/** The one dialog for publishing: now, in steps or at a time, and with a review where the user needs one. */
+/** The one dialog for writes: now, in steps or at a time, and with a review where the node asks for one. */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { guardLeaving, open } from "../../address";
-import { ApiError } from "../../api/client";
-import type { Plan, Publishing, Terms } from "../../api/configs";
-import type { Foresee } from "../../api/forecasts";
+import { api } from "../../api/client";
+import { keyOf, type Plan } from "../../api/configs";
+import { identify, perform, type Picture, type Terms, type Write, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
-import { Dialog } from "../../components/dialog";
+import { toApiError } from "../../components/data";
+import { Dialog, showDialog, toast, toastError } from "../../components/dialog";
 import { TextField } from "../../components/fields";
-import { findProtected, mayOverride, type Place, refreshSession } from "../../session";
-import { useForecast } from "../meetings/forecast";
-import { FIRST_PLAN, PlanFields } from "./plan";
+import { mayOverride } from "../../session";
+import { ForecastNotice, listDoubts, loadForecast, useForecast } from "../meetings/forecast";
+import { useTiming } from "./plan";
 import { t } from "./texts";
-import { TimeField } from "./time_field";
 
 const CHARACTERS_MAX = 512;
 
-type When = "now" | "inSteps" | "atTime";
+type Review = "open" | "draft" | "override";
 
-interface PublishProps {
+export interface Question<Result> {
   title: string;
-  /** The configurations that change. They decide whether a review is needed. */
-  places: readonly Place[];
-  /** Further namespaces to name. */
-  namespaces?: readonly string[];
-  /** The node has refused the write already, because it needs a review. */
-  isRefused?: boolean;
-  /** Text of the button that makes the change now. */
+  /** Each dialog that changes something in namespaces must name them. */
+  namespace?: string | readonly string[];
+  /** It carries the revisions that the user has seen. Undefined: the form is incomplete. */
+  write: Write<Result> | undefined;
+  /** Text of the button. */
   action?: string;
-  /** The dialog shows a warning. The button then has another text and colour, and Cancel has the focus. */
-  isRisky?: boolean;
   isDangerous?: boolean;
-  isDisabled?: boolean;
-  isWide?: boolean;
-  /** `onPublish` can start a rollout. */
-  hasSteps?: boolean;
+  /** A text that the user must type first. For changes that cannot be undone. */
+  typed?: string;
+  /** A function gets the forecast, and the button waits for that. */
+  children?: ComponentChildren | ((picture: Picture) => ComponentChildren);
+}
+
+interface WriteProps<Result> extends Question<Result> {
+  /** The same change as a rollout. Its page opens afterwards. */
+  inSteps?: ((plan: Plan) => Write<{ changeId: string | null }>) | undefined;
   /** The write can be stored for later. */
   hasTime?: boolean;
+  hasReason?: boolean;
   /** The reason at first. `onMessage` lets it outlast the dialog. */
   message?: string;
   onMessage?: (message: string) => void;
-  /** The codes of the objections that the children show. The button confirms them. */
+  /** The children show a warning. The button then has another text and colour, and Cancel has the focus. */
+  isRisky?: boolean;
+  isDisabled?: boolean;
+  isWide?: boolean;
+  /** Remarks that go with the write. Like the reason, they have no effect, so typing them does not end the forecast. */
+  note?: { comment?: string };
+  /** The codes of the objections that the children show. */
   worded?: readonly string[];
-  /** Ask the node for the objections and the meetings of the write. The dialog shows them before it writes. */
-  foresee?: Foresee | undefined;
-  /** The parts of the write that the user can edit in the dialog. */
-  inputs?: readonly unknown[];
-  /** Make one write. If it has started a rollout, return that. */
-  onPublish: (how: Publishing) => Promise<{ changeId: string | null } | void>;
+  /** Somebody has changed what the children show. Load it again. */
+  onOutdated?: () => unknown;
+  onDone: (result: Result, picture: Picture) => unknown;
   onClose: () => void;
-  children?: ComponentChildren;
 }
 
-export function PublishDialog(props: PublishProps) {
-  const { title, places, namespaces = [], isWide = false, onClose, children } = props;
-  return (
-    <Dialog
-      title={title}
-      namespace={[...namespaces, ...places.map((each) => each.namespaceId)]}
-      isWide={isWide}
-      onClose={onClose}
-      actions={<Choices {...props} />}
-    >
-      {children}
-    </Dialog>
-  );
+/** The dialog for configurations and values, which have a reason and may have a time. */
+export function PublishDialog<Result>(props: WriteProps<Result>) {
+  return <WriteDialog hasReason hasTime action={t("publish")} {...props} />;
 }
 
-/** Open the page of a change that is not finished. It has the draft of the user, so nothing is lost. */
-export function follow(path: string, id: string | number): void {
-  guardLeaving(async () => true)();
-  open(path, { id });
-}
-
-function Choices(props: PublishProps) {
-  const { places, isRefused, isDangerous, hasSteps, hasTime = true, onMessage, onPublish, onClose } = props;
+export function WriteDialog<Result>(props: WriteProps<Result>) {
+  const { title, namespace, children, typed, inSteps, hasReason, onMessage, onOutdated, onDone, onClose } = props;
   const [changeMessage, setMessage] = useState(props.message ?? "");
-  const [chosen, setChosen] = useState<When>("now");
-  const [plan, setPlan] = useState<Plan>(FIRST_PLAN);
-  const [atMs, setAtMs] = useState(0);
-  const id = useId();
-  useEffect(() => void refreshSession().catch(() => undefined), []); // the node checks the protection in any case
+  const [entered, setEntered] = useState("");
+  /** The namespace for which the node has asked for a review. */
+  const [guarded, setGuarded] = useState<string>();
+  const [review, setReview] = useState<Review>("open");
+  const [news, setNews] = useState<"notMade" | "outdated">();
+  const { plan, atMs, lacksTime, fields } = useTiming(Boolean(inSteps), Boolean(props.hasTime), guarded !== undefined);
 
-  const offered = (["now", "inSteps", "atTime"] as const).filter((each) => ({ now: true, inSteps: hasSteps, atTime: hasTime })[each]);
-  const when = offered.includes(chosen) ? chosen : "now";
-  const guarded = findProtected(places);
-  const needsReview = Boolean(isRefused) || guarded.length > 0;
-  const canOverride = isRefused ? mayOverride() : needsReview && guarded.every((each) => mayOverride(each));
-  const isLater = when === "atTime" || atMs !== 0;
-  const needsReason = needsReview || isLater;
-  const isTooLong = [...changeMessage].length > CHARACTERS_MAX;
-  const lacksTime = isLater && !atMs;
-  const isDisabled = Boolean(props.isDisabled) || isTooLong || (needsReason && !changeMessage.trim()) || lacksTime;
-
-  const mainReview = needsReview ? "open" : isLater ? "scheduled" : undefined;
-  const choicesWith = (review: Terms["review"]): Publishing => ({
-    terms: { changeMessage, ...(review && { review }), ...(isLater && { reviewAt: atMs }) },
-    plan: when === "inSteps" ? plan : undefined,
+  const rollout = plan && props.write && inSteps?.(plan);
+  const chosen: Write | undefined = lacksTime ? undefined : (rollout ?? props.write);
+  const isLater = atMs !== 0 || lacksTime;
+  const termsWith = (wanted: Review): Terms => ({
+    ...(guarded !== undefined ? { review: isLater && wanted === "override" ? "open" : wanted } : isLater && { review: "scheduled" }),
+    ...(isLater && { reviewAt: atMs }),
   });
-  const forecast = useForecast(lacksTime ? undefined : props.foresee, choicesWith(mainReview), props.inputs ?? [], props.worded);
-  const isRisky = Boolean(props.isRisky) || forecast.hasObjections;
+  const { picture, error, load } = useForecast(chosen, termsWith(review));
+
+  const seen = useRef<{ of: string; state: string }>(undefined);
+  useEffect(() => {
+    if (error?.needsReview) return setGuarded(error.reason.namespace ?? "*");
+    const [of, before] = [identify(props.write), seen.current];
+    if (picture) seen.current = { of, state: picture.seen };
+    if (picture && before?.of === of && before.state !== picture.seen) setNews("outdated");
+    else if (error?.isOutdated && onOutdated) setNews("outdated");
+    else return;
+    Promise.resolve(onOutdated?.()).catch(toastError);
+  }, [picture, error]);
+
+  const send = (wanted: Review) => async () => {
+    const terms = termsWith(wanted);
+    setReview(wanted);
+    const latest = picture && wanted === review ? picture : (await load(terms)).picture;
+    if (!chosen || !latest) return;
+    const isNews = listDoubts(latest).some((each) => !listDoubts(picture).includes(each));
+    setNews(isNews ? "notMade" : undefined);
+    if (isNews) return;
+    // Another time or another button must not make a later state pass for seen.
+    const state = seen.current?.of === identify(props.write) && latest !== picture ? seen.current.state : latest.seen;
+    const make = <Made,>(of: Write<Made>) => perform(of, { ...terms, ...props.note, ...(changeMessage && { changeMessage }) }, { ...latest, seen: state });
+    try {
+      if (rollout) follow("change", (await make(rollout)).changeId ?? "", onClose);
+      else if (props.write) await onDone(await make(props.write), latest);
+    } catch (thrown) {
+      const failure = toApiError(thrown);
+      if (failure.isSubmitted) return follow("review", failure.requestId, onClose);
+      if (!failure.isRefusal) throw failure;
+      const again = await load(terms);
+      if (!again.error && !failure.isOutdated && !failure.isObjected) throw failure;
+      setNews(failure.isOutdated ? "outdated" : "notMade");
+    }
+  };
+
+  const isRisky = Boolean(props.isRisky || picture?.objections.length);
   const buttons = useRef<HTMLDivElement>(null);
   useEffect(() => {
     // An objection replaces the button that had the focus, so that Enter does not confirm it unread.
     if (isRisky && document.activeElement === document.body) buttons.current?.querySelector("button")?.focus();
   }, [isRisky]);
 
-  const publish = (review: Terms["review"]) => async () => {
-    const how = await forecast.confirm(choicesWith(review));
-    if (!how) return;
-    try {
-      const started = await onPublish(how);
-      if (started?.changeId) follow("change", started.changeId);
-    } catch (error) {
-      if (!(review && error instanceof ApiError && error.isSubmitted)) throw error;
-      follow("review", error.requestId);
-    }
-  };
-  const choose = (next: When) => {
-    setChosen(next);
-    setAtMs(0);
-  };
+  useEffect(() => {
+    // The node has asked for a review, which needs a reason. A user who is typing is left alone.
+    if (guarded !== undefined && document.activeElement?.matches("body, button")) buttons.current?.parentElement?.querySelector("input")?.focus();
+  }, [guarded]);
+
+  const needsReason = guarded !== undefined || isLater;
+  const canOverride = guarded !== undefined && mayOverride(guarded);
+  const isTooLong = [...changeMessage].length > CHARACTERS_MAX;
+  const isIncomplete = !chosen || isTooLong || (needsReason && !changeMessage.trim()) || (typed !== undefined && entered !== typed);
+  const isBlocked = Boolean(props.isDisabled) || isIncomplete || (typeof children === "function" && !picture && !error);
+  const isDisabled = (wanted: Review) => isBlocked || (Boolean(error?.isRefusal) && (wanted === "override") === (review === "override"));
+  const action = guarded !== undefined ? t("submit") : isLater ? t("schedule") : plan ? t("start") : (props.action ?? t("save"));
   const type = (text: string) => {
     setMessage(text);
     onMessage?.(text);
   };
-  const action = needsReview ? t("submit") : isLater ? t("schedule") : when === "inSteps" ? t("start") : (props.action ?? t("publish"));
-  return (
+  const footer = (
     <div class="publishing">
-      {forecast.notice}
-      {needsReview && (
+      {news && <strong role="alert">{t(news)}</strong>}
+      <ForecastNotice
+        {...(picture ? { picture } : error && !error.needsReview && { error })}
+        worded={props.worded}
+        onAbort={async (id, where) => (await abortRollout(id, where)) && load()}
+      />
+      {guarded !== undefined && (
         <p class="notice">
           {t("isProtected")} {canOverride && t("overrideHelp")}
         </p>
       )}
-      {offered.length > 1 && (
-        <div role="radiogroup" aria-label={t("when")}>
-          {offered.map((each) => (
-            <label key={each} class="checkbox">
-              <input type="radio" name={id} checked={each === when} onChange={() => choose(each)} />
-              {t(each === "now" && needsReview ? "onApproval" : each)}
-            </label>
-          ))}
-        </div>
-      )}
-      {when === "inSteps" && <PlanFields plan={plan} onChange={setPlan} onTime={setAtMs} />}
-      {when === "atTime" && <TimeField help={t("timeZone")} onInput={setAtMs} />}
+      {fields}
       <div class="line">
-        <TextField
-          label={t("message")}
-          placeholder={t(needsReason ? "why" : "messageHelp")}
-          value={changeMessage}
-          onInput={type}
-          isRequired={needsReason}
-          error={isTooLong ? t("messageTooLong", { count: CHARACTERS_MAX }) : undefined}
-        />
+        {(hasReason || needsReason) && (
+          <TextField
+            label={t("message")}
+            placeholder={t(needsReason ? "why" : "messageHelp")}
+            value={changeMessage}
+            onInput={type}
+            isRequired={needsReason}
+            error={isTooLong ? t("messageTooLong", { count: CHARACTERS_MAX }) : undefined}
+          />
+        )}
         <div class="line" ref={buttons}>
-          {isRisky && <ActionButton text={t("cancel")} onClick={onClose} />}
-          {canOverride && <ActionButton text={t("override")} kind="danger" isDisabled={isDisabled || isLater} onClick={publish("override")} />}
-          {needsReview && <ActionButton text={t("saveDraft")} isDisabled={isDisabled} onClick={publish("draft")} />}
+          {(isRisky || !hasReason) && <ActionButton text={t("cancel")} onClick={onClose} />}
+          {canOverride && <ActionButton text={t("override")} kind="danger" isDisabled={isDisabled("override") || isLater} onClick={send("override")} />}
+          {guarded !== undefined && <ActionButton text={t("saveDraft")} isDisabled={isDisabled("draft")} onClick={send("draft")} />}
           <ActionButton
             key={isRisky}
             text={isRisky ? t("anyway", { action }) : action}
-            kind={isRisky || (isDangerous && !needsReview) ? "danger" : "primary"}
-            isDisabled={isDisabled}
-            onClick={publish(mainReview)}
+            kind={isRisky || (props.isDangerous && guarded === undefined) ? "danger" : "primary"}
+            isDisabled={isDisabled("open")}
+            onClick={send("open")}
           />
         </div>
       </div>
     </div>
   );
+  const body = typeof children === "function" ? picture && children(picture) : children;
+  return (
+    <Dialog title={title} namespace={namespace} isWide={Boolean(props.isWide)} onClose={onClose} actions={footer} takesEnter={!hasReason}>
+      {body}
+      {typed !== undefined && <TextField label={t("typeToConfirm", { text: typed })} value={entered} onInput={setEntered} />}
+    </Dialog>
+  );
+}
+
+/** Open the page of a change that is not finished. It has the draft of the user, so nothing is lost. */
+function follow(path: string, id: string | number, close: () => void): void {
+  close();
+  guardLeaving(async () => true)();
+  open(path, { id });
+}
+
+/** Ask before a write that has no form. Return its result, or undefined if it was not made. */
+export function confirmWrite<Result>(question: Question<Result>): Promise<{ result: Result } | undefined> {
+  return showDialog((end) => <WriteDialog {...question} onDone={(result) => end({ result })} onClose={() => end(undefined)} />);
+}
+
+/** Make a write without a question, unless the node has something to say about it. */
+export async function writeAtOnce<Result>(question: Question<Result> & { write: Write<Result> }) {
+  const { picture } = await loadForecast(question.write, {});
+  return picture && !listDoubts(picture).length ? { result: await perform(question.write, {}, picture) } : confirmWrite(question);
+}
+
+/** Return whether the user has aborted it. An undo would also take it back if it has finished meanwhile. */
+export async function abortRollout(id: string, namespace: string): Promise<boolean> {
+  const running = await api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: "*" });
+  const rollout = running.find((each) => each.changeId === id && !each.endTime);
+  if (!rollout) throw new Error(t("hasEnded", { id }));
+  const abort = write.post("/nacos/v3/console/cs/rollout/abort", { ...keyOf(rollout), id: rollout.id });
+  const made = await confirmWrite({ title: t("abortTitle", { id }), namespace, write: abort, action: t("abort"), isDangerous: true, children: t("abortText") });
+  if (made) toast(t("aborted", { id }));
+  return Boolean(made);
 }

@@ -1,6 +1,10 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  abort: ["Abort the rollout", "中止分批发布"],
+  aborted: ["The rollout {id} is aborted", "分批发布 {id} 已中止"],
+  abortText: ["Its clients return to the formal version.", "其客户端将恢复为正式版本。"],
+  abortTitle: ["Abort the rollout {id}?", "中止分批发布 {id}？"],
   anyway: ["{action} anyway", "仍然{action}"],
   atTime: ["At a time", "定时发布"],
   cancel: ["Cancel", "取消"],
@@ -10,6 +14,7 @@ export const t = textsOf({
     "If clients reject the change, disconnect or fail a check, it is taken back.",
     "若客户端拒绝、断开连接或未通过检查，变更将自动回退。",
   ],
+  hasEnded: ["The rollout {id} has ended in the meantime.", "分批发布 {id} 在此期间已结束。"],
   healthPath: ["Health path of the instances", "实例的健康检查路径"],
   healthPathHelp: ["As in /actuator/health or :8081/health", "例如 /actuator/health 或 :8081/health"],
   healthService: ["Service with that path", "具有该路径的服务"],
@@ -21,9 +26,13 @@ export const t = textsOf({
   messageTooLong: ["Use at most {count} characters.", "最多 {count} 个字符。"],
   more: ["Outside checks, tolerance and time", "外部检查、容忍度和时间"],
   noChecks: ["Without an outside check, faults that leave the clients running are missed.", "未设置外部检查时，无法发现不影响客户端运行的故障。"],
+  notMade: ["Nothing was changed yet. Read this first, then confirm again.", "尚未做任何更改。请先阅读以下内容，然后再次确认。"],
   now: ["Now", "立即发布"],
-  offerTitle: ["This change needs a review", "此变更需要审核"],
   onApproval: ["On approval", "批准后发布"],
+  outdated: [
+    "Something has changed since this dialog opened. Check the present state, then confirm again.",
+    "此对话框打开后，相关内容已发生变化。请检查当前状态，然后再次确认。",
+  ],
   override: ["Override", "紧急变更"],
   overrideHelp: [
     "In an emergency, Override skips the review. The audit log records the reason.",
@@ -38,6 +47,7 @@ export const t = textsOf({
   prometheusUrl: ["Prometheus server", "Prometheus 服务器"],
   prometheusUrlHelp: ["As in http://prometheus:9090", "例如 http://prometheus:9090"],
   publish: ["Publish", "发布"],
+  save: ["Save", "保存"],
   saveDraft: ["Save as draft", "保存为草稿"],
   schedule: ["Schedule", "安排定时发布"],
   start: ["Start rollout", "开始分批发布"],
@@ -47,6 +57,7 @@ export const t = textsOf({
   timeHelp: ["In your time zone. Empty: as soon as possible.", "按您的时区。留空则尽快开始。"],
   timeZone: ["In your time zone", "按您的时区"],
   tolerancePercent: ["Tolerated failures in percent", "可容忍的异常比例（%）"],
+  typeToConfirm: ["Type {text} to confirm", "输入 {text} 以确认"],
   when: ["When clients get it", "发布方式"],
   why: ["Required. Why is this change needed?", "必填。为什么需要此变更？"],
 });

@@ -3,9 +3,9 @@
 import { useState } from "preact/hooks";
 import { href, open } from "../../address";
 import { api, type Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
-import { Dialog } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { NamespaceTag } from "../../components/namespace";
 import { fullTime } from "../../components/time";
@@ -13,6 +13,8 @@ import { isAdministrator, may, session } from "../../session";
 import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
 import { HiddenNotice } from "../gray/notice";
+import { ForecastNotice, useForecast } from "../meetings/forecast";
+import { WriteDialog, writeAtOnce } from "../publish/dialog";
 import { TimeField } from "../publish/time_field";
 import { t } from "./texts";
 
@@ -80,7 +82,11 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
   const isOwn = request.author === session.value?.username;
   const isPending = ["draft", "open", "scheduled"].includes(state);
   const isOfResource = changes.some((each) => each.resourceType);
-  const revise = (fields: { renew?: boolean; draft?: boolean }) => api.put(PATH, { id, ...fields }).then(reload);
+  const revising = (fields: { renew?: boolean; draft?: boolean }) => write.put(PATH, { id, revision: request.revision, ...fields });
+  const revise = (action: string, fields: Parameters<typeof revising>[0]) =>
+    writeAtOnce({ title: `${action} ${request.changeId}`, namespace: request.namespaces, action, write: revising(fields) }).then(reload);
+  const mayRenew = isOwn && isStale && !isOfResource;
+  const renewal = useForecast(mayRenew ? revising({ renew: true }) : undefined);
   const facts = [
     [t("author"), request.author],
     [t("revision"), String(request.revision)],
@@ -109,15 +115,16 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
         )}
         {isPending && (isOwn || isAdministrator()) && <ActionButton text={t("withdraw")} onClick={() => setStep("withdraw")} />}
         {isPending && isOwn && <ActionButton text={t("schedule")} icon="clock" onClick={() => setStep("schedule")} />}
-        {isOwn && isStale && !isOfResource && <ActionButton text={t("renew")} kind="primary" onClick={() => revise({ renew: true })} />}
-        {isOwn && state === "draft" && <ActionButton text={t("submit")} kind="primary" onClick={() => revise({ draft: false })} />}
+        {mayRenew && <ActionButton text={t("renew")} kind="primary" isDisabled={!renewal.picture} onClick={() => revise(t("renew"), { renew: true })} />}
+        {isOwn && state === "draft" && <ActionButton text={t("submit")} kind="primary" onClick={() => revise(t("submit"), { draft: false })} />}
         {isPending && state !== "draft" && !whyNotReviewer && <ActionButton text={t("reject")} onClick={() => setStep("reject")} />}
         {state === "open" && !whyNotReviewer && (
           <ActionButton text={t("approve")} icon="check" kind="primary" isDisabled={isStale} onClick={() => setStep("approve")} />
         )}
       </header>
       <p class="review-message">{request.message}</p>
-      {isStale && <div class="notice">{t(isOfResource ? "staleResourceText" : "staleText", { author: request.author })}</div>}
+      {renewal.error && <ForecastNotice error={renewal.error} />}
+      {isStale && !renewal.error && <div class="notice">{t(isOfResource ? "staleResourceText" : "staleText", { author: request.author })}</div>}
       {state === "open" && whyNotReviewer && !isStale && (
         <p class="muted">{isOwn ? t("waits") : t("notReviewer", { why: whyNotReviewer })}</p>
       )}
@@ -134,37 +141,29 @@ function Releases({ changes }: Pick<Shown, "changes">) {
   return <HiddenNotice changes={changes.map((each) => ({ ...each, releases: each.runningReleases, isRemoval: !each.remains }))} />;
 }
 
-/** A gray release may have begun since the page was loaded. */
-function LatestReleases({ id }: { id: number }) {
-  const latest = useData((signal) => api.get(PATH, { id }, signal), [id]);
-  return latest.isLoading ? null : <Show of={latest}>{({ changes }) => <Releases changes={changes} />}</Show>;
-}
-
 function StepDialog({ step, request, onClose }: { step: Step; request: Request; onClose: () => void }) {
   const [comment, setComment] = useState("");
   const [atMs, setAtMs] = useState(0);
-  const { id, revision, scheduledTime } = request;
-  const finish = async () => {
-    if (step === "schedule") await api.put(PATH, { id, scheduledTime: atMs });
-    else if (step === "approve") await api.post(`${PATH}/approve`, { id, revision, comment });
-    else await api.post(`${PATH}/${step}`, { id, comment });
-    if (step === "withdraw" && request.state === "draft") open("changes"); // it is deleted
-    else onClose();
-  };
+  const [{ id, revision, scheduledTime, state, reviewer }] = useState(request); // the page behind the dialog is updated
+  const isUnreviewed = state === "scheduled" && !reviewer;
+  const lacksTime = Number.isNaN(atMs) || (isUnreviewed && !atMs);
+  const timing = lacksTime ? undefined : write.put(PATH, { id, revision, scheduledTime: atMs });
   const effect = scheduledTime > Date.now() ? t("approveLater", { time: fullTime(scheduledTime) }) : t("approveNow");
   return (
-    <Dialog
+    <WriteDialog
       title={`${t(step)} ${request.changeId}`}
       namespace={request.namespaces}
+      write={step === "schedule" ? timing : write.post(`${PATH}/${step}`, { id, revision })}
+      note={step === "schedule" ? {} : { comment }}
+      action={t(step)}
+      onDone={() => (step === "withdraw" && state === "draft" ? open("changes") : onClose())} // a draft is deleted
       onClose={onClose}
-      actions={<ActionButton text={t(step)} kind="primary" isDisabled={Number.isNaN(atMs)} onClick={finish} />}
     >
       {step === "approve" && <p>{effect}</p>}
-      {step === "approve" && <LatestReleases id={id} />}
-      {step === "schedule" && request.state === "scheduled" && <p>{t("scheduleText")}</p>}
-      {step === "schedule" && <TimeField help={t("timeHelp")} onInput={setAtMs} />}
+      {step === "schedule" && state === "scheduled" && !isUnreviewed && <p>{t("scheduleText")}</p>}
+      {step === "schedule" && <TimeField help={t(isUnreviewed ? "timeZone" : "timeHelp")} onInput={setAtMs} />}
       {step !== "schedule" && <TextField label={t("comment")} value={comment} onInput={setComment} />}
-    </Dialog>
+    </WriteDialog>
   );
 }
 

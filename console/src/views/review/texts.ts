@@ -44,6 +44,7 @@ export const t = textsOf({
   submit: ["Request review", "提交审核"],
   time: ["Apply at", "生效时间"],
   timeHelp: ["In your time zone. Empty: as soon as it is approved.", "按您的时区。留空则在批准后立即生效。"],
+  timeZone: ["In your time zone", "按您的时区"],
   title: ["Changes", "变更记录"],
   toChange: ["Show its clients, or take it back", "查看客户端或撤销"],
   valueFill: ["Gets the new value", "将获得新的值"],

@@ -1,6 +1,6 @@
 /** Archives of configurations: upload and download. */
 
-import { api, type Data, send } from "../../api/client";
+import { api, type Data, download } from "../../api/client";
 
 export type Preview = Data<"/nacos/v3/console/cs/config/import/preview", "post">;
 export type Policy = "SKIP" | "OVERWRITE";
@@ -8,10 +8,6 @@ export type Policy = "SKIP" | "OVERWRITE";
 /** Compare an archive with the configurations of a namespace. */
 export function previewImport(file: File, namespaceId: string): Promise<Preview> {
   return api.upload("/nacos/v3/console/cs/config/import/preview", file, { namespaceId });
-}
-
-export function importArchive(file: File, namespaceId: string, policy: Policy, force: string | undefined) {
-  return api.upload("/nacos/v3/console/cs/config/import", file, { namespaceId, policy, force });
 }
 
 const PAGE_SIZE = 1000;
@@ -40,12 +36,5 @@ export async function findIds(filters: Filters): Promise<string[]> {
 
 /** Download an archive of configurations: those with these ids, or all of a namespace. `isFinished` fills in templates. */
 export async function exportConfigs(selection: { ids: string } | { namespaceId: string }, isFinished = false): Promise<void> {
-  const query = { ...selection, ...(isFinished && { finished: "true" }) };
-  const response = await send("GET", `/nacos/v3/console/cs/config/export?${new URLSearchParams(query)}`);
-  const name = /filename=([\w.-]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(await response.blob());
-  link.download = name ?? "nacos_config_export.zip";
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  await download("/nacos/v3/console/cs/config/export", { ...selection, ...(isFinished && { finished: "true" }) }, "nacos_config_export.zip");
 }

@@ -1,6 +1,8 @@
 import { useRef, useState } from "preact/hooks";
 import { namespace } from "../../address";
+import type { Data } from "../../api/client";
 import { currentVersion } from "../../api/configs";
+import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast, toastError } from "../../components/dialog";
@@ -10,15 +12,19 @@ import { Icon } from "../../components/icons";
 import { type Refusal, Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
+import { ContentNotice } from "../configs/notices";
 import { Hidden } from "../configs/secrets";
-import { importArchive, type Policy, type Preview, previewImport } from "./archives";
-import { ImportConfirmation } from "./confirmation";
+import { ForecastNotice, useForecast, useReturn } from "../meetings/forecast";
+import { PublishDialog } from "../publish/dialog";
+import { type Policy, type Preview, previewImport } from "./archives";
 import { t } from "./texts";
+
+const IMPORT = "/nacos/v3/console/cs/config/import";
 
 type Imported = Preview["configs"][number];
 
 /** Choose an archive, see what would change, and import it. */
-export function Import() {
+export function Import({ onImported }: { onImported: () => void }) {
   const input = useRef<HTMLInputElement>(null);
   const [chosen, setChosen] = useState<{ file: File; preview: Preview }>();
   const [policy, setPolicy] = useState<Policy>("OVERWRITE");
@@ -27,6 +33,7 @@ export function Import() {
   const [isOver, setIsOver] = useState(false);
   const namespaceId = namespace();
 
+  useReturn(() => chosen?.preview.refusal && !isAsking && choose(chosen.file));
   const choose = async (file: File | undefined) => {
     if (!file) return;
     setRefused([]);
@@ -40,18 +47,32 @@ export function Import() {
   const written = (chosen?.preview.configs ?? []).filter(
     (each) => each.state === "new" || (each.state === "changed" && policy === "OVERWRITE"),
   );
+  const importing = chosen && write.upload(IMPORT, chosen.file, { namespaceId, policy });
+  const { error } = useForecast(importing);
+  const refusal = error?.isRefusal && !error.needsReview ? error : undefined;
   const importText = written.length === 1 ? t("importOne") : t("importMany", { count: written.length });
-  const write = async (force: string | undefined) => {
-    if (!chosen) return;
-    const result = await importArchive(chosen.file, namespaceId, policy, force);
+  const showImported = (result: Data<typeof IMPORT, "post">, { items }: Picture) => {
     const failed = result.failData ?? [];
     setRefused(
       failed.map((each) => ({ key: { namespaceId, groupName: each.group, dataId: each.dataId }, reason: each.message || t("refused") })),
     );
     setIsAsking(false);
     setChosen(undefined);
-    const counts = t("imported", { count: result.succCount, skipped: result.skipCount });
+    // The node also counts those that it has left as they were.
+    const counts = t("imported", { count: Math.min(items.length, result.succCount), skipped: result.skipCount });
     if (result.succCount || !failed.length) toast(counts, failed.length ? { title: t("incomplete"), isWarning: true } : {});
+    onImported();
+  };
+  const describe = ({ items }: Picture) => {
+    const replaced = items.filter((each) => each.effect === "changes");
+    const isListed = (item: Picture["items"][number]) => written.some((each) => each.dataId === item.dataId && each.groupName === item.groupName && each.state === "changed");
+    const others = replaced.filter((each) => !isListed(each)).map((each) => each.dataId);
+    return (
+      <>
+        <p>{t("importText", { count: items.length - replaced.length, replaced: replaced.length })}</p>
+        <ContentNotice error={others.length ? t("alsoReplaced", { names: others.join(", ") }) : undefined} />
+      </>
+    );
   };
 
   return (
@@ -100,23 +121,27 @@ export function Import() {
                 { value: "SKIP", text: t("skip") },
               ]}
             />
-            <ActionButton text={importText} kind="primary" isDisabled={!written.length} onClick={() => setIsAsking(true)} />
+            <ActionButton text={importText} kind="primary" isDisabled={!written.length || Boolean(refusal)} onClick={() => setIsAsking(true)} />
           </>
         ) : (
           <span class="muted">{t("drop")}</span>
         )}
       </div>
+      {refusal && <ForecastNotice error={refusal} />}
       <Refusals refused={refused} />
       {chosen && <Configs preview={chosen.preview} />}
       {chosen && isAsking && (
-        <ImportConfirmation
-          title={importText}
-          namespaceId={namespaceId}
-          written={written}
-          refusal={policy === "OVERWRITE" ? chosen.preview.refusal : ""}
-          onImport={write}
-          onClose={() => setIsAsking(false)}
-        />
+        <PublishDialog
+          title={t("importTitle", { name: chosen.file.name })}
+          namespace={namespaceId}
+          write={importing}
+          action={t("import")}
+          hasTime={false}
+          onDone={showImported}
+          onClose={() => (setIsAsking(false), void choose(chosen.file))}
+        >
+          {describe}
+        </PublishDialog>
       )}
     </section>
   );

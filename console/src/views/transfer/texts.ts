@@ -1,9 +1,12 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  alsoReplaced: [
+    "This also replaces {names}, which the list did not show as changed. Somebody may have changed it since: close this dialog to compare again.",
+    "此操作还会替换列表中未显示为已更改的 {names}。可能有人在此之后修改了它，请关闭此对话框并重新比较。",
+  ],
   application: ["Application", "应用"],
   archived: ["In the archive", "压缩包中"],
-  cancel: ["Cancel", "取消"],
   changed: ["Changed", "已更改"],
   compare: ["Compare", "比较"],
   content: ["Text in the content", "内容包含"],
@@ -30,6 +33,7 @@ export const t = textsOf({
     "New: {count}. Replaced: {replaced}. Clients get the new versions at once.",
     "新建：{count}。替换：{replaced}。客户端将立即获得新版本。",
   ],
+  importTitle: ["Import {name}?", "导入 {name}？"],
   incomplete: ["Some configurations were not imported", "部分配置未导入"],
   isNew: ["New", "新建"],
   name: ["Name", "名称"],

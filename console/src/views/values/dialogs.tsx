@@ -1,10 +1,9 @@
-/** Dialogs that change a value. Each is refused if someone else has changed the value since it opened. */
+/** Dialogs that change a value. If someone else has changed it since they opened, they show that first. */
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { api } from "../../api/client";
-import { type Publishing, startRollout } from "../../api/configs";
-import { foreseeApply } from "../../api/forecasts";
+import { applying } from "../../api/configs";
+import { write } from "../../api/writes";
 import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { referenceTo } from "../../components/references";
@@ -14,19 +13,21 @@ import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 import { Users } from "./users";
 import { isTooLong, ValueField } from "./value_field";
-import { type Details, hasMask, VALUE, type ValueKey } from "./values";
+import { type Details, hasMask, MASK, VALUE, type Value, type ValueKey } from "./values";
 
 const NAME = /^\w[\w.-]{0,127}$/;
 
 interface Ends {
   onClose: () => void;
   onDone: () => void;
+  /** Load the value again. */
+  onOutdated?: () => void;
 }
 
 interface SaveProps extends Ends {
   title: string;
   action: string;
-  value: ValueKey & { revision: number };
+  value: ValueKey & { revision: number } & Partial<Pick<Value, "user" | "value">>;
   change: { value?: string; secret?: boolean; sharedWith?: string; restore?: number };
   /** The templates that the change fills in again. */
   users?: Details["users"];
@@ -34,34 +35,30 @@ interface SaveProps extends Ends {
   children: ComponentChildren;
 }
 
-function SaveDialog({ title, action, value, change, users = [], isComplete, onClose, onDone, children }: SaveProps) {
-  const { namespaceId, name } = value;
-  const [revision] = useState(value.revision); // the page behind the dialog is updated
-  const { sharedWith, ...others } = change;
-  const wanted = { namespaceId, name, revision, ...others, ...(sharedWith !== undefined && { sharedWith: sharedWith.split(",").filter(Boolean) }) };
+function SaveDialog({ title, action, value, change, users = [], isComplete, onDone, children, ...ends }: SaveProps) {
+  const { namespaceId, name, revision } = value;
+  const [opened] = useState(revision); // the page behind the dialog is updated
+  const { value: text, secret = false } = change;
   // An unchanged value may meet a rollout that will replace it.
-  const isValid = revision ? !isTooLong(change.value ?? "") : isComplete;
-  const save = async ({ terms, plan }: Publishing) => {
-    const { value: text, secret = false } = change;
-    if (plan && text !== undefined) return startRollout({ values: [{ namespaceId, name, revision, value: text, secret }] }, plan, terms);
-    const { applyId } = await api.post(VALUE, { namespaceId, name, revision, ...change, ...terms });
-    toast(t(applyId ? "saved" : "unchanged", { name }));
-    onDone();
-    return undefined;
-  };
+  const isValid = revision ? !isTooLong(text ?? "") : isComplete;
+  const { inSteps } = applying({ values: [{ namespaceId, name, revision, secret, ...(text !== undefined && { value: text }) }] });
   return (
     <PublishDialog
       title={title}
-      namespaces={[namespaceId]}
-      places={users}
+      namespace={[namespaceId, ...users.map((each) => each.namespaceId)]}
+      write={isValid ? write.post(VALUE, { namespaceId, name, revision, ...change }) : undefined}
+      inSteps={users.length > 0 && (text !== undefined || !isComplete) ? inSteps : undefined}
       action={action}
-      hasSteps={users.length > 0 && (change.value !== undefined || !isComplete)}
       isDisabled={!isComplete}
-      foresee={isValid ? (how) => foreseeApply({ values: [wanted] }, how) : undefined}
-      inputs={[JSON.stringify(wanted)]}
-      onPublish={save}
-      onClose={onClose}
+      isRisky={revision !== opened}
+      onDone={({ applyId }) => (toast(t(applyId ? "saved" : "unchanged", { name })), onDone())}
+      {...ends}
     >
+      {revision !== opened && (
+        <p class="notice" role="alert">
+          {t("changedMeanwhile", { author: value.user || t("someone"), text: value.value ?? MASK })}
+        </p>
+      )}
       {children}
     </PublishDialog>
   );
@@ -196,11 +193,6 @@ export function ShareValue({ details: { value }, ...ends }: ValueDialogProps) {
 export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
   const { namespaceId, name, usersCount } = details.value;
   const [revision] = useState(details.value.revision);
-  const remove = async ({ terms }: Publishing) => {
-    await api.delete(VALUE, { namespaceId, name, revision, ...terms });
-    toast(t("removed", { name }));
-    onDone();
-  };
   const title = t("removeTitle", { name });
   return usersCount ? (
     <Dialog title={title} namespace={namespaceId} onClose={onClose}>
@@ -212,12 +204,11 @@ export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
   ) : (
     <PublishDialog
       title={title}
-      namespaces={[namespaceId]}
-      places={[]}
+      namespace={namespaceId}
+      write={write.delete(VALUE, { namespaceId, name, revision })}
       action={t("remove")}
       isDangerous
-      foresee={(how) => foreseeApply({ values: [{ namespaceId, name, revision, value: null }] }, how)}
-      onPublish={remove}
+      onDone={() => (toast(t("removed", { name })), onDone())}
       onClose={onClose}
     >
       <p>{t("unused")}</p>

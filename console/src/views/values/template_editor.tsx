@@ -1,6 +1,6 @@
 /** The editor of contents, with the switch that makes one a template and a preview of what clients then get. */
 
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { href } from "../../address";
 import { api, type Data } from "../../api/client";
 import { type ConfigKey, type ConfigVersion, isTemplate } from "../../api/configs";
@@ -79,6 +79,13 @@ export function TemplateEditor({ name, published, content, onTemplate, isHidden,
   const isFilled = isTemplate && !isHidden;
   const finished = useFinished(name, type, isFilled && (isPreviewing || !isReadOnly) ? content : undefined, isChoosing);
   const problems = findProblems(finished.data?.references ?? [], namespaceId, published);
+  // The first reference turns the switch on. The user may turn it off again.
+  const isReferring = hasReferences(content);
+  const wasReferring = useRef(isReferring);
+  useEffect(() => {
+    if (isReferring && !wasReferring.current && !isTemplate && !published.some((each) => each && hasReferences(each.content))) onTemplate(true);
+    wasReferring.current = isReferring;
+  }, [isReferring]);
   const messages = problems.map(({ path, message }) => [path, message] as const);
   const completion = useMemo(() => completeReferences(namespaceId, setIsChoosing), [namespaceId]);
   const extension = useMemo(
@@ -90,7 +97,7 @@ export function TemplateEditor({ name, published, content, onTemplate, isHidden,
       {(isTemplate || !isReadOnly) && (
         <div class="template-bar">
           <Checkbox label={t("fillIn")} isChecked={isTemplate} onChange={onTemplate} isDisabled={isReadOnly} />
-          {!isTemplate && hasReferences(content) && (
+          {!isTemplate && isReferring && (
             <span class="value-warning" role="status">
               {t("switchIsOff")}
             </span>

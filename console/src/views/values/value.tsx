@@ -39,7 +39,7 @@ function Shown({ details, reload }: { details: Details; reload: () => void }) {
     setDialog(undefined);
     reload();
   };
-  const dialogProps = { details, onClose: close, onDone: close };
+  const dialogProps = { details, onClose: close, onDone: close, onOutdated: reload };
   return (
     <>
       <header>
@@ -114,7 +114,7 @@ function Origin({ of }: { of: Pick<Value, "time" | "user" | "message"> }) {
 function Text({ value: { namespaceId, name, value, isSecret, mayUse } }: { value: Value }) {
   const [revealed, setRevealed] = useState<string>();
   const text = value ?? revealed;
-  const reveal = async () => setRevealed(await api.post(`${VALUE}/reveal`, { namespaceId, name }));
+  const reveal = async () => setRevealed(await api.search(`${VALUE}/reveal`, { namespaceId, name }));
   const mayReveal = isSecret && mayUse && may("r", "value", namespaceId);
   return (
     <div class="value-line">

@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain.ai.archives import is_executable
 from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
@@ -110,9 +111,9 @@ def add_version(
     kind.check_version(version)
     if status == "draft" and resource.draft is not None:
         text = f"{kind.title} {resource.name} has the draft {resource.draft.name}: publish or delete it first"
-        raise Refused(Reason.EXISTS, text)
+        raise with_reason(Refused(Reason.EXISTS, text), "draft-exists", version=resource.draft.name)
     if resource.find(version) is not None:
-        raise Refused(kind.version_exists, f"{kind.title} version already exists: {resource.name}@{version}")
+        raise refuse_existing(kind, resource, version)
     if len(resource.versions) >= AI_VERSIONS_COUNT_MAX:
         text = f"has {len(resource.versions)} versions, the maximum: delete one first"
         raise Refused(Reason.INVALID, f"{kind.title} `{resource.name}` {text}")
@@ -121,6 +122,12 @@ def add_version(
     )
     resource = settle(kind, resource, version if status == "online" and is_latest else "")
     return change_version(kind, resource, actor, files, version, message=message, modes=modes)
+
+
+def refuse_existing(kind: Kind, resource: Resource, version: str) -> Refused:
+    """Return the error for a new version whose name is taken."""
+    error = Refused(kind.version_exists, f"{kind.title} version already exists: {resource.name}@{version}")
+    return with_reason(error, "version-exists", version=version)
 
 
 def change_version(

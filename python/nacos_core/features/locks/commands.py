@@ -49,7 +49,8 @@ class ReleaseLock(_OfLocks, frozen=True, tag="lock.release"):
         return None if self.token else (f"lock {self.key}", "" if self.kind == MUTEX else self.kind)
 
     def digest(self, state: StateMachine, now_ms: int) -> str | None:
-        return digest_of(state[Locks].holder(self.key, now_ms, self.kind))
+        """A token is a condition of its own, which a renewal of the lock does not change."""
+        return None if self.token else digest_of(state[Locks].holder(self.key, now_ms, self.kind))
 
 
 class ExpireLocks(_OfLocks, frozen=True, tag="lock.expire"):

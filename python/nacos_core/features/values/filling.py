@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -55,7 +56,7 @@ class Filler:
             else:
                 texts[namespace, name] = value.current.text or "", value.is_secret
         if missing:
-            raise CommandRefused(self._explain_missing(key, missing))
+            raise self._refuse_missing(key, missing)
         return texts
 
     def fill(self, key: Key, content: bytes, type: str) -> Filling:
@@ -74,11 +75,12 @@ class Filler:
             raise _refuse(key, "it would be blank, which clients take for a removal")
         return Filling(finished, list(dict.fromkeys(reference_of(it[0] or key[0], it[1]) for it in texts)))
 
-    def _explain_missing(self, key: Key, missing: list[str]) -> str:
+    def _refuse_missing(self, key: Key, missing: list[str]) -> CommandRefused:
         for reference in missing:
             stored = self._values.get(reference)
             if stored is not None and stored.is_known_in(key[0]):
-                return f"the value {reference} is in use by {'/'.join(key)}: remove its references first"
+                text = f"the value {reference} is in use by {'/'.join(key)}: remove its references first"
+                return with_reason(CommandRefused(text), "value-in-use", name=key[2])
         names = ", ".join(missing[:_NAMED_COUNT_MAX])
         names += f" and {len(missing) - _NAMED_COUNT_MAX} more" if len(missing) > _NAMED_COUNT_MAX else ""
         namespace, name = missing[0].split("/", 1)
@@ -86,7 +88,8 @@ class Filler:
             remedy = f"create it with `nacos-core value set {name} --namespace {namespace}`"
         else:
             remedy = f"{namespace} must have it and share it with {key[0]}"
-        return f"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
+        error = CommandRefused(f"{'/'.join(key)} refers to a missing value ({names}): {remedy}")
+        return with_reason(error, "missing-value", name=key[2], namespace=namespace, value=name)
 
 
 def parse(key: Key, content: bytes, type: str) -> Template:

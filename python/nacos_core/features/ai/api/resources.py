@@ -12,7 +12,7 @@ from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import Denied
 from nacos_core.features.ai import lifecycle
-from nacos_core.features.ai.api.access import Target, check_permission, has_permission
+from nacos_core.features.ai.api.access import Edit, Target, check_permission, has_permission
 from nacos_core.features.ai.api.parameters import (
     LABEL,
     QUERY,
@@ -34,7 +34,8 @@ from nacos_core.results.ai import AiContent, AiFile, AiResource, AiSummary, AiVe
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
-from nacos_core.server.numbers import positive
+from nacos_core.server.forecasts import Outdated
+from nacos_core.server.numbers import integer, positive
 from nacos_core.server.parameters import (
     ALWAYS,
     NAMESPACE_ID_INPUT,
@@ -103,6 +104,20 @@ class OneResource(Parameters):
     )
 
 
+class ReadResource(OneResource):
+    update_time: int | None = integer("updateTime", "Change it only if it still has this `updateTime`.", default=None)
+
+    def guard(self, edit: Edit) -> Edit:
+        """Return an edit that is refused if the resource has changed since the caller read it."""
+
+        def guarded(each: Resource, actor: Actor) -> Resource | None:
+            if self.update_time not in (None, each.updated_ms):
+                raise Outdated(f"nothing was changed, because {each.name} has changed since it was read")
+            return edit(each, actor)
+
+        return guarded
+
+
 def _summarize(target: Target, each: Resource) -> AiSummary:
     return AiSummary(
         namespace=each.namespace,
@@ -160,7 +175,7 @@ def get_resource(call: Call, asked: OneResource) -> AiResource:
     return _show(asked.target, asked.target.get())
 
 
-class ChangedResource(OneResource):
+class ChangedResource(ReadResource):
     description: str | None = optional_text(Input("description", "Empty: the one in its files counts."))
     tags: str | None = optional_text(Input("tags", "All tags: a JSON array, or a text with commas."))
     labels: str = text("labels", "All labels: a JSON object with their versions. `latest` stays unless it is given.")
@@ -170,7 +185,7 @@ class ChangedResource(OneResource):
     grants: str = text("grants", "All grants: a JSON object with r or rw for each user.")
 
 
-@endpoint(PUT(*both("/resources")), access="permission", response=AiResource, statuses=(404, 500))
+@endpoint(PUT(*both("/resources")), access="permission", response=AiResource, statuses=(404, 500), has_forecast=True)
 def change_resource(call: Call, asked: ChangedResource) -> Deferred:
     """Change the settings of a resource that the request names. Only owners and administrators change who sees it."""
 
@@ -190,21 +205,22 @@ def change_resource(call: Call, asked: ChangedResource) -> Deferred:
             each = lifecycle.set_owner(each, actor, asked.owner)
         return each if asked.is_enabled is None else replace(each, is_enabled=asked.is_enabled)
 
-    return asked.target.answer_change(call, "change", edit, lambda after: _show(asked.target, after))
+    return asked.target.answer_change(call, "change", asked.guard(edit), lambda after: _show(asked.target, after))
 
 
-class OneVersion(OneResource):
+class RemovedVersion(ReadResource):
     version: str = VERSION
 
 
-@endpoint(DELETE(*both("/resources")), access="permission", response=str, statuses=(404, 500))
-def delete_resource(call: Call, asked: OneVersion) -> Deferred:
+@endpoint(DELETE(*both("/resources")), access="permission", response=str, statuses=(404, 500), has_forecast=True)
+def delete_resource(call: Call, asked: RemovedVersion) -> Deferred:
     """Delete a version, or without a version the whole resource. The last version takes the resource with it."""
-    target = asked.target
-    return target.answer_change(call, "delete", lambda each, _: lifecycle.remove(target.kind, each, asked.version))
+    edit = asked.guard(lambda each, _: lifecycle.remove(asked.target.kind, each, asked.version))
+    return asked.target.answer_change(call, "delete", edit)
 
 
-class ShownVersion(OneVersion):
+class ShownVersion(OneResource):
+    version: str = VERSION
     label: str = LABEL
 
 
@@ -254,7 +270,7 @@ def _read_status(status: str, *allowed: Status) -> Status:
     return _STATUSES[status]
 
 
-class NewVersion(OneResource):
+class NewVersion(ReadResource):
     version: str = text("version", "Its name (default: the one in its files, or the next).", strip=True)
     files: str = json_text(
         "files", "A JSON array of objects with `path`, `content`, `encoding` (text or base64) and `executable`."
@@ -264,9 +280,12 @@ class NewVersion(OneResource):
     message: str = text("message", "Message about the changes in this version.")
     author: str = text("author", "For administrators who move versions from elsewhere.", strip=True)
     is_overwriting: bool = flag("overwrite", "Replace the present draft.")
+    is_latest: bool = flag("latest", "Make an online version the latest (default: true).", default=True)
 
 
-@endpoint(POST(*both("/resources/version")), access="permission", response=str, statuses=(404, 409, 500))
+@endpoint(
+    POST(*both("/resources/version")), access="permission", response=str, statuses=(404, 409, 500), has_forecast=True
+)
 def add_version(call: Call, asked: NewVersion) -> Deferred:
     """Add a version, and the resource if it is new. Return the name of the version."""
     target, kind, status = asked.target, asked.target.kind, _read_status(asked.status, "draft", "online", "offline")
@@ -289,19 +308,29 @@ def add_version(call: Call, asked: NewVersion) -> Deferred:
             version, each = version or each.draft.name, lifecycle.remove_draft(kind, each)
         version, actor = version or lifecycle.next_version(each), replace(actor, user=asked.author or actor.user)
         return lifecycle.add_version(
-            kind, each, actor, files, version, message=asked.message, status=status, modes=modes
+            kind,
+            each,
+            actor,
+            files,
+            version,
+            message=asked.message,
+            status=status,
+            is_latest=asked.is_latest,
+            modes=modes,
         )
 
-    return target.answer_change(call, "add", edit, lambda after: after.versions[-1].name, creates=given is not None)
+    return target.answer_change(
+        call, "add", asked.guard(edit), lambda after: after.versions[-1].name, creates=given is not None
+    )
 
 
-class ChangedVersion(OneResource):
+class ChangedVersion(ReadResource):
     version: str = REQUIRED_VERSION
     status: str = text("status", "online or offline.", required=ALWAYS)
     is_latest: bool = flag("latest", "Make an online version the latest (default: true).", default=True)
 
 
-@endpoint(PUT(*both("/resources/version")), access="permission", response=str, statuses=(404, 500))
+@endpoint(PUT(*both("/resources/version")), access="permission", response=str, statuses=(404, 500), has_forecast=True)
 def set_status(call: Call, asked: ChangedVersion) -> Deferred:
     """Put a draft or any other version online, or take a version offline."""
     kind, status = asked.target.kind, _read_status(asked.status, "online", "offline")
@@ -311,7 +340,7 @@ def set_status(call: Call, asked: ChangedVersion) -> Deferred:
             return lifecycle.take_offline(kind, each, asked.version)
         return lifecycle.publish(kind, each, asked.version, is_latest=asked.is_latest)
 
-    return asked.target.answer_change(call, status, edit)
+    return asked.target.answer_change(call, status, asked.guard(edit))
 
 
 class Grant(Parameters):

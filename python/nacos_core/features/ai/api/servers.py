@@ -31,6 +31,7 @@ from nacos_core.server.authorization import Action, action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context, Request
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
+from nacos_core.server.objections import is_own_writer
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, text
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page
@@ -162,7 +163,7 @@ class ReleasedVersion(Parameters):
     )
 
 
-@endpoint(POST(*both("/mcp")), access="permission", response=str, statuses=(404, 409, 500))
+@endpoint(POST(*both("/mcp")), access="permission", response=str, statuses=(404, 409, 500), has_forecast=True)
 def create_server(call: Call, asked: ReleasedVersion) -> Deferred:
     """Create an MCP server with its first version, and return its id."""
     server, release = asked.release
@@ -193,7 +194,7 @@ class UpdatedVersion(ReleasedVersion):
     is_latest: bool = flag("latest", "Make this version the latest (default: true).", default=True)
 
 
-@endpoint(PUT(*both("/mcp")), access="permission", response=str, statuses=(404, 409, 500))
+@endpoint(PUT(*both("/mcp")), access="permission", response=str, statuses=(404, 409, 500), has_forecast=True)
 def update_server(call: Call, asked: UpdatedVersion) -> Deferred:
     """Change a version of an MCP server, or add one. Omitted fields of a version stay, and null removes a field."""
     server, release = asked.release
@@ -203,6 +204,8 @@ def update_server(call: Call, asked: UpdatedVersion) -> Deferred:
     server.name, server.id = release.name, release.id or server.id
 
     def edit(before: Resource, actor: Actor) -> Resource:
+        if is_own_writer(call.request) and before.find(release.version) not in (None, before.draft):
+            raise lifecycle.refuse_existing(MCP, before, release.version)  # only the tools of Nacos may change it
         return servers.update(call.context.state, before, actor, release, is_latest=asked.is_latest)
 
     return server.answer_change(call, "update", edit)

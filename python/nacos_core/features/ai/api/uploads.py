@@ -136,13 +136,13 @@ async def _upload_one(call: Call, kind: PackageKind, asked: Upload) -> str:
         return await _store(kind, asked, packages[0])
 
 
-@endpoint(POST(*both("/skills/upload")), access="permission", response=str, statuses=(409,))
+@endpoint(POST(*both("/skills/upload")), access="permission", response=str, statuses=(409,), has_forecast=True)
 async def upload_skill(call: Call, asked: SkillUpload) -> str:
     """Store the skill in an archive as its draft, and return its name."""
     return await _upload_one(call, SKILL, asked)
 
 
-@endpoint(POST(*both("/agentspecs/upload")), access="permission", response=str, statuses=(409,))
+@endpoint(POST(*both("/agentspecs/upload")), access="permission", response=str, statuses=(409,), has_forecast=True)
 async def upload_agent_spec(call: Call, asked: Upload) -> str:
     """Store the agent spec in an archive as its draft, and return its name."""
     return await _upload_one(call, AGENT_SPEC, asked)

@@ -10,6 +10,7 @@ from nacos_core.features.changes.review.api.conditions import StrictConditions
 from nacos_core.features.changes.review.api.following import KeyFollower
 from nacos_core.features.changes.review.api.forecasts import Forecaster
 from nacos_core.features.changes.review.api.gate import ReviewGate
+from nacos_core.features.changes.review.api.pictures import Pictures
 from nacos_core.features.changes.review.commands import authoring, decisions, following, guarded
 from nacos_core.features.changes.review.commands import protections as protection_commands
 from nacos_core.features.changes.review.state import Reviews
@@ -35,6 +36,8 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch, foresee=gate.foresee)
     bases = BaseGuard(host.context)  # a plain publication has no condition
     yield Step("protections", bases.check, bases.check_all, passes_batch=passes_every_batch)
+    pictures = Pictures(host.context)
+    yield Step("confirmation", pictures.check, pictures.check_all, passes_batch=pictures.passes_batch)
     yield Step("receipt", forecaster.watch, passes_batch=has_no_own_writer, warn=forecaster.warn)
 
 

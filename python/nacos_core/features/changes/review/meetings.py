@@ -184,6 +184,8 @@ class _Comparison(NamedTuple):
                 yield Met(standing.rollout, key, "aborts" if ending == "aborted" else "finishes")
             elif ending is None and self._shares_item(standing):
                 yield Met(standing.rollout, key, "overtaken-by")
+            elif ending is None and not standing.written.isdisjoint(self.items.released):
+                yield Met(standing.rollout, key, "hides")
 
     def meet_requests(self, verdicts: Mapping[int, bool], doubted_ids: set[int]) -> Iterator[Met]:
         for id, standing in sorted(self.after.requests.items()):

@@ -22,6 +22,7 @@ _OF_ROLLOUTS: Final[dict[Fate, tuple[str, str]]] = {
     "aborts": ("this write aborts it: `{command}` shows its undelivered difference", "show"),
     "finishes": ("this write finishes it, because all clients get its content", ""),
     "overtaken-by": ("it goes on, and will replace this version: `{command}` aborts it", "undo"),
+    "hides": ("the clients of this gray release neither get it nor test it: see `{command}`", "show"),
     "builds-on": ("this change builds on it", ""),
     "repeats": ("it has this change already, so nothing was stored. If it is taken back, repeat this write", ""),
     "overwrites": ("at its own time, this change replaces that content as a whole: see `{command}`", "show"),

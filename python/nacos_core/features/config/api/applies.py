@@ -9,6 +9,7 @@ import msgspec
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.objections import Objection
+from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
@@ -104,6 +105,7 @@ class Apply(Parameters):
     access="permission",
     response=ApplySummary,
     statuses=(409,),
+    has_forecast=True,
 )
 async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
     """Publish and remove configurations all or nothing, unless one has changed since the caller read it."""
@@ -152,6 +154,7 @@ class ApplyInSteps(Apply):
     access="permission",
     response=StartedChange,
     statuses=(409,),
+    has_forecast=True,
 )
 async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
@@ -318,4 +321,7 @@ async def _refuse_conflicts(call: Call, command: ApplyChanges) -> None:
     if names := [*command.find_outdated_values(call.context.state), *filter(None, compared)]:
         more = f" and {len(names) - _NAMED_CONFLICTS_COUNT} more" if len(names) > _NAMED_CONFLICTS_COUNT else ""
         changed = f"{', '.join(names[:_NAMED_CONFLICTS_COUNT])}{more}"
-        raise RequestError(409, CONFLICT, f"nothing was applied, because this has changed since it was read: {changed}")
+        error = RequestError(
+            409, CONFLICT, f"nothing was applied, because this has changed since it was read: {changed}"
+        )
+        raise with_reason(error, "changed", names=changed)

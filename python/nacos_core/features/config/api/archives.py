@@ -171,6 +171,7 @@ class Import(CopyTarget):
     access="permission",
     response=BulkResult,
     statuses=(200,),
+    has_forecast=True,
 )
 async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
     """Publish the configurations of an archive of either layout."""

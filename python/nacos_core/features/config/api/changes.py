@@ -134,6 +134,7 @@ class PublishedConfig(Parameters):
     access="permission",
     response=bool,
     statuses=(409, 500),
+    has_forecast=True,
 )
 def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
     """Publish a configuration. The response is sent once it is durable and visible."""
@@ -163,6 +164,7 @@ class PublishedTagv2(PublishedConfig):
     access="permission",
     response=bool,
     statuses=(500,),
+    has_forecast=True,
 )
 def publish_gray_release(call: Call, asked: PublishedTagv2) -> Deferred:
     """Publish a gray release for the gRPC clients whose labels match a rule of the type `tagv2`."""
@@ -215,6 +217,7 @@ class RemovedConfig(Parameters):
     DELETE("/nacos/v3/admin/cs/config", "/nacos/v3/console/cs/config"),
     access="permission",
     response=bool,
+    has_forecast=True,
 )
 def remove_config(call: Call, asked: RemovedConfig) -> Deferred:
     """Remove a configuration with its gray releases. This also succeeds if it does not exist."""
@@ -239,6 +242,7 @@ class RemovedConfigs(Parameters):
     DELETE("/nacos/v3/admin/cs/config/batch", "/nacos/v3/console/cs/config/batchDelete"),
     access="permission",
     response=bool,
+    has_forecast=True,
 )
 async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult[bool]:
     """Remove configurations by their ids. Ids of other namespaces than the named one are ignored, like unknown ids."""

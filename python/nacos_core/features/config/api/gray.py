@@ -13,6 +13,7 @@ from nacos_core.features.config.releases import find_release
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
+from nacos_core.server.forecasts import Outdated, is_forecast
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, RestResult, rest_result
@@ -109,13 +110,22 @@ class RemovedGrayRelease(Parameters):
     author: str | None = AUTHOR
     message: str = MESSAGE
     name: str = _NAME
+    cas_md5: str = CAS_MD5
 
 
 @endpoint(
-    DELETE("/nacos/v3/admin/cs/config/gray", "/nacos/v3/console/cs/config/gray"), access="permission", response=bool
+    DELETE("/nacos/v3/admin/cs/config/gray", "/nacos/v3/console/cs/config/gray"),
+    access="permission",
+    response=bool,
+    has_forecast=True,
 )
 def remove_gray_release(call: Call, asked: RemovedGrayRelease) -> Deferred:
     """End a gray release. Its clients get the formal version. This also succeeds if the release does not exist."""
+    if asked.cas_md5:
+        check(call.context, call.request, "r", "config", asked.key)  # the result confirms a guess of the content
+        found = find_release(call.context.hub.configs, asked.key, asked.name)
+        if found is None or found.config.md5 != asked.cas_md5:
+            raise Outdated(f"the gray release {asked.name} has changed since it was read")
     return call.propose(
         RemoveGray(
             *asked.key,
@@ -140,11 +150,12 @@ class PromotedGrayRelease(Parameters):
     access="permission",
     response=dict[str, str],
     statuses=(404, 500),
+    has_forecast=True,
 )
 def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
     """Publish a gray release to all clients, and return its MD5."""
     context, request = call.context, call.request
-    if asked.cas_md5:
+    if asked.cas_md5 or is_forecast(request):
         check(context, request, "r", "config", asked.key)  # the result confirms or refutes a guess of the content
     command = PromoteGray(
         *asked.key,

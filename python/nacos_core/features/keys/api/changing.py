@@ -31,6 +31,7 @@ from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest, KeyWarnin
 from nacos_core.server.authorization import author_of, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.key_reader import KeyReader
 from nacos_core.server.objections import Doubted, read_confirmed, require_confirmed
 from nacos_core.server.parameters import Body, Input, Parameters, composed, flag, optional_text, text
@@ -58,11 +59,12 @@ class ChangeKeys(Parameters):
     config: Key = CONFIG
     body: bytes = composed(lambda call: call.request.body, body=Body(KeysRequest))
     is_dry_run: bool = flag("dryRun", "Check the change and return its difference, but write nothing.")
+    has_values: bool = flag("values", "Make it a template, so that the node fills in its references to values.")
     message: str = text("changeMessage", "Reason for the change, for the history and the audit log.")
     author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
 
 
-@endpoint(POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409))
+@endpoint(POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409), has_forecast=True)
 async def change_keys(call: Call, asked: ChangeKeys) -> KeysChanged:
     """Set and remove keys of a configuration as one change. All other bytes stay."""
     change = _Change(call, asked, _read_body(asked.body))
@@ -98,6 +100,7 @@ class _Change:
         self._call, self._context, self._wanted = call, call.context, wanted
         self._config, self._is_dry_run = asked.config, asked.is_dry_run
         self._author, self._message = author_of(call.context, call.request, asked.author), read_message(asked.message)
+        self._has_values = asked.has_values
         self._later: Later | None = None
         if wants_review(call.request):
             terms = read_terms(call.request)
@@ -129,7 +132,7 @@ class _Change:
                 known = [*objections, *forecast.objections]
                 known += [] if forecast.is_unchanged else await self._check(command, answer)
                 answer.objections = await writes.find_objections(command, request, plan, known)
-            elif forecast.is_unchanged:
+            elif forecast.is_unchanged and not is_forecast(request):
                 require_confirmed([*objections, *forecast.objections], read_confirmed(request))
             else:
                 await self._write(command, edits, answer, objections)
@@ -170,7 +173,7 @@ class _Change:
         return edited
 
     def _build_command(self, start: Start, version: Version, content: str) -> PublishConfig | ApplyChanges:
-        is_template = "values" in version.fields
+        is_template = self._has_values or "values" in version.fields
         # A content that its request has already is saved again on the base of that request.
         seen = start.base if start.base and content.encode() == version.content else version
         publication = self._context.own(ConfigCommands).build_publish(

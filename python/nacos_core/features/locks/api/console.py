@@ -7,8 +7,11 @@ import msgspec
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.model import MUTEX, ClaimedLock, Lock, owner_name
 from nacos_core.features.locks.state import Locks
+from nacos_core.replication.proposals import Result
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, endpoint
+from nacos_core.server.forecasts import Outdated, is_forecast
+from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 
 LOCKS_SHOWN_COUNT_MAX: Final = 1000
@@ -102,9 +105,25 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
 class OneLock(Parameters):
     key: str = text("key", "Key of the lock.", required=ALWAYS)
     kind: str = text("type", "`NACOS_LOCK` (the default), `REENTRANT` or `NON_REENTRANT`.")
+    token: int = integer("token", "Release it only if it is held with this fencing token.")
 
 
-@endpoint(DELETE(_PATH), access="administrator", response=bool)
+@endpoint(DELETE(_PATH), access="administrator", response=bool, statuses=(409,), has_forecast=True)
 def release_lock(call: Call, asked: OneLock) -> Deferred:
     """Release a lock, no matter who acquired it. Return false if it was free."""
-    return call.propose(rules.release(asked.key, asked.kind or MUTEX), bool)
+    command = rules.release(asked.key, asked.kind or MUTEX, asked.token)
+    if not asked.token:
+        return call.propose(command, bool)
+    outdated = Outdated(f"the lock {asked.key} is no longer held with the token {asked.token}", "lock-moved")
+    holder = call.context.state[Locks].holder(command.key, call.context.log_clock(), command.kind)
+    if is_forecast(call.request) and (holder is None or holder.token != asked.token):
+        raise outdated
+
+    def show(was_held: Result) -> bool:
+        if not was_held:
+            raise outdated
+        # A command with a token is not audited, because clients send those.
+        call.note("lock.release", f"lock {command.key}", "" if command.kind == MUTEX else command.kind)
+        return True
+
+    return call.propose(command, show)

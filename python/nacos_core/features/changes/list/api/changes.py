@@ -223,7 +223,7 @@ class UndoneChange(Parameters):
     is_dry_run: bool = flag("dryRun", "Only check it, with all the checks of the real undo except the review.")
 
 
-@endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409))
+@endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True)
 async def undo_change(call: Call, asked: UndoneChange) -> NewChange:
     """Take a change back as a whole, unless its keys or other items have changed since. It aborts an active rollout."""
     return await _undo(call, asked, None)
@@ -235,7 +235,9 @@ class UndoneInSteps(PlanParameters):
     author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
 
 
-@endpoint(POST(*_paths("/undo/rollout")), access="permission", response=NewChange, statuses=(404, 409))
+@endpoint(
+    POST(*_paths("/undo/rollout")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True
+)
 async def undo_change_in_steps(call: Call, asked: UndoneInSteps) -> NewChange:
     """Take a change of configurations and values back as a rollout."""
     return await _undo(call, UndoneChange(asked.id, asked.message, asked.author, False), asked.plan)

@@ -3,6 +3,7 @@
 from functools import partial
 
 from nacos_core.common.objections import Objection
+from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
 from nacos_core.features.changes.list.api.clients import object_to_undo
@@ -146,4 +147,7 @@ class Undoing:
 
 
 def _conflict(why: object) -> RequestError:
-    return RequestError(409, CONFLICT, str(why))
+    error = RequestError(409, CONFLICT, str(why))
+    if isinstance(why, Obstacle) and why.code == "changed":
+        return with_reason(error, "changed", names=", ".join(why.names))
+    return error

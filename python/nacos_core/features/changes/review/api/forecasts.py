@@ -8,7 +8,6 @@ from weakref import WeakKeyDictionary
 import trio
 
 from nacos_core.common.meetings import list_warnings
-from nacos_core.common.objections import Objection
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.changes.review.api.base_guard import find_bases
 from nacos_core.features.changes.review.api.following import KeyFollower
@@ -66,13 +65,16 @@ class Forecaster:
                 raise CommandRefused(forecast.refusal)
             writes[0].objections += tuple(forecast.objections)
 
-    async def object_to_approval(self, request: Request, approved: StoredRequest) -> list[Objection]:
-        """Return the objections to applying a request now. Its author has confirmed those of its contents."""
+    async def foresee_approval(self, request: Request, approved: StoredRequest) -> Forecast:
+        """Return what an approval meets. The author of the request has confirmed the objections to its contents."""
         items, commands = Items(), self._state[Reviews].decode(approved)
         await self._context.background.for_each(commands, partial(items.add, self._state))
         own_id = self._state[ChangeStore].find_id(approved.name)
         forecast = await self._tell(request, Intent(items, commands), WAIT_SECONDS)
-        return [] if forecast.refusal else [each for each in forecast.objections if each.arguments["id"] != own_id]
+        meetings = [each for each in forecast.meetings if each.id != own_id]
+        if forecast.refusal or approved.at_ms > self._context.log_clock.agreed_ms():  # it writes nothing yet
+            return Forecast(False, [each for each in meetings if each.effect in ("hidden-by", "ends")])
+        return Forecast(False, meetings, "", [each for each in forecast.objections if each.arguments["id"] != own_id])
 
     def _may_meet(self, write: Write) -> bool:
         assert write.request is not None, "only requests pass this stage"

@@ -11,6 +11,7 @@ import msgspec
 
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
 from nacos_core.features.accounts.commands import AddToken
@@ -20,6 +21,7 @@ from nacos_core.features.changes.review.api.base_guard import find_bases
 from nacos_core.features.changes.review.api.following import KeyFollower
 from nacos_core.features.changes.review.api.forecasts import Forecaster
 from nacos_core.features.changes.review.api.later_rights import find_exempt_namespaces
+from nacos_core.features.changes.review.api.pictures import Pictures, check_stored
 from nacos_core.features.changes.review.bases import Base, without_planned_md5
 from nacos_core.features.changes.review.commands.authoring import (
     SaveRequest,
@@ -28,6 +30,7 @@ from nacos_core.features.changes.review.commands.authoring import (
     find_own,
 )
 from nacos_core.features.changes.review.commands.protections import Override, Permit
+from nacos_core.features.changes.review.commands.shared import find_protected
 from nacos_core.features.changes.review.edits import find_plain, permission_key
 from nacos_core.features.changes.review.meetings import changes_nothing
 from nacos_core.features.changes.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX
@@ -48,6 +51,7 @@ from nacos_core.results.reviews import Stage
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.context import Context, Request
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.receipts import shorten
 from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_number, read_terms, wants_review
 from nacos_core.server.writes import PlainWrites, Write, confirm_all
@@ -141,7 +145,7 @@ class ReviewGate:
         if context.authenticator is None:
             remedy = f"or run `nacos-core namespace unprotect {namespace}`"
             raise ConfigRefused(f"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
-        raise ReviewNeeded(explain_protection(namespace, command))
+        raise _need_review(namespace, command)
 
     def _override(
         self, request: Request, user: str, command: Command, blocking: list[Protection], terms: Mapping[str, str]
@@ -176,15 +180,29 @@ class ReviewGate:
         kept = set(map(id, changes))
         forecast = await self.foresee(request, [each for each in writes if id(each.command) in kept] or writes[:1])
         if forecast.is_unchanged and not wish.id:  # an existing request may still get another message or stage
-            raise NothingChanges(_explain_nothing(forecast))
+            raise with_reason(NothingChanges(_explain_nothing(forecast)), "unchanged")
         bases: list[Base] = []
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
         keyed = _list_keyed(writes)
         await self._check_later(wish, changes, keyed)
+        saving = _build_saving(context, wish, changes, bases, keyed)
+
+        async def foresee() -> Forecast:
+            if isinstance(saving, ScheduleRequest) and (
+                namespace := find_protected(context.state, changes, saving.exempt_namespaces)
+            ):
+                raise _need_review(namespace, changes[0])
+            await context.writes.check([saving])
+            check_stored(context.state, changes, has_conditions=not wish.at_ms)
+            return forecast
+
         if writes:
+            await Pictures(context).conclude(request, writes, foresee)
             writes[0].objections += tuple(forecast.objections)
             confirm_all(writes)
-        saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases, keyed))
+        elif is_forecast(request):
+            raise NothingChanges(NOTHING_TO_REVIEW)
+        saved = await context.writes.proposer("client").apply(saving)
         assert isinstance(saved, int), "refusals are raised"
         details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
         context.note(request, "review.save", f"request {saved}", details)
@@ -254,6 +272,10 @@ class ReviewGate:
         others = (each for each in self._reviews if each.is_planned and each.id != own_id)
         names |= {edit.key: each.name for each in others for edit in each.edits if edit.action != "value.fill"}
         return {key: find_id(name) for key, name in names.items()}
+
+
+def _need_review(namespace: str, command: Command) -> ReviewNeeded:
+    return with_reason(ReviewNeeded(explain_protection(namespace, command)), "protected", namespace=namespace)
 
 
 def _list_keyed(writes: Sequence[Write]) -> tuple[Keyed, ...]:
@@ -343,7 +365,7 @@ def check_time(context: Context, at_ms: int | None) -> None:
     if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
         rule = f"must be in the future, within a year: it is {timestamp(context.log_clock.agreed_ms())} now"
         shown = timestamp(at_ms) if 0 < at_ms < _DATE_MS_MAX else f"{at_ms} (milliseconds since 1970)"
-        raise ConfigRefused(f"the time {shown} {rule}")
+        raise with_reason(ConfigRefused(f"the time {shown} {rule}"), "time-unfit")
 
 
 def check_not_early(context: Context, at_ms: int) -> None:

@@ -5,6 +5,7 @@ from typing import Final, get_args
 
 import msgspec
 
+from nacos_core.common.reasons import keep_reason
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
@@ -34,6 +35,7 @@ from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_admi
 from nacos_core.server.authorization import Action as Right
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
+from nacos_core.server.forecasts import Outdated, is_forecast
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
 from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, optional_flag, text
@@ -45,6 +47,7 @@ APPROVALS_COUNT_MAX: Final = 100
 
 _ID: Final = integer("id", "Number of the request.", required=ALWAYS)
 _COMMENT: Final = text("comment", "Comment for the author.")
+_READ: Final[int | None] = integer("revision", "Only if the request still has this revision.", default=None)
 _STAGES: Final = get_args(Stage)
 
 
@@ -124,6 +127,7 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
 
 class Revision(Parameters):
     id: int = _ID
+    revision: int | None = _READ
     message: str = text("changeMessage", "New message (default: unchanged).")
     at_ms: int | None = integer(
         "scheduledTime", "Milliseconds since 1970; 0: when it is approved (default: unchanged).", default=None
@@ -135,11 +139,11 @@ class Revision(Parameters):
     )
 
 
-@endpoint(PUT(*_paths()), access="permission", response=ReviewRequest, statuses=(404, 409))
+@endpoint(PUT(*_paths()), access="permission", response=ReviewRequest, statuses=(404, 409), has_forecast=True)
 async def revise_request(call: Call, asked: Revision) -> Deferred:
     """Change, submit or renew a pending request of the user. It then needs a new approval, if it needs one at all."""
     context = call.context
-    request, user = await _find_latest(call, asked.id, needs_user=False)
+    request, user = await _find_latest(call, asked.id, asked.revision, needs_user=False)
     is_unreviewed = request.is_unreviewed and not asked.is_draft if asked.is_unreviewed is None else asked.is_unreviewed
     if context.authenticator is None and is_unreviewed:
         user = request.author
@@ -187,7 +191,9 @@ class Approval(Parameters):
     comment: str = _COMMENT
 
 
-@endpoint(POST(*_paths("/approve")), access="permission", response=ReviewRequest, statuses=(404, 409))
+@endpoint(
+    POST(*_paths("/approve")), access="permission", response=ReviewRequest, statuses=(404, 409), has_forecast=True
+)
 async def approve_request(call: Call, asked: Approval) -> Deferred:
     """Approve the request of another person. It is applied at once, or at its time."""
     request, user = await _find_latest(call, asked.id)
@@ -206,9 +212,10 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
 
     await _check_later(call, request)
     is_due = request.stage == "open" and request.at_ms <= call.context.log_clock.agreed_ms()
-    if is_due and asked.revision == request.revision and not call.context.state[Reviews].is_stale(request):
-        objections = await call.context.own(Forecaster).object_to_approval(call.request, request)
-        require_confirmed(objections, read_confirmed(call.request))
+    is_current = asked.revision == request.revision and not call.context.state[Reviews].is_stale(request)
+    if is_due and is_current and not is_forecast(call.request):  # a forecast lists these objections
+        forecast = await call.context.own(Forecaster).foresee_approval(call.request, request)
+        require_confirmed(forecast.objections, read_confirmed(call.request))
     approval = ApproveRequest(request.id, user, asked.revision, read_message(asked.comment))
     if not request.keyed:
         return _propose(call, request, approval, record)
@@ -240,22 +247,25 @@ async def _check_later(call: Call, request: Request) -> None:
 
 class Closing(Parameters):
     id: int = _ID
+    revision: int | None = _READ
     comment: str = _COMMENT
 
 
-@endpoint(POST(*_paths("/reject")), access="permission", response=ReviewRequest, statuses=(404, 409))
+@endpoint(POST(*_paths("/reject")), access="permission", response=ReviewRequest, statuses=(404, 409), has_forecast=True)
 async def reject_request(call: Call, asked: Closing) -> Deferred:
     """Reject an open or scheduled request. This needs the right to write its configurations."""
-    request, user = await _find_latest(call, asked.id)
+    request, user = await _find_latest(call, asked.id, asked.revision)
     if not _may_all(call, request, "w"):
         raise Denied(f"{REFUSED} User '{user}' may not write the configurations of {_id_of(call, request)}.")
     return _propose(call, request, RejectRequest(request.id, user, request.revision, read_message(asked.comment)))
 
 
-@endpoint(POST(*_paths("/withdraw")), access="permission", response=ReviewRequest, statuses=(404, 409))
+@endpoint(
+    POST(*_paths("/withdraw")), access="permission", response=ReviewRequest, statuses=(404, 409), has_forecast=True
+)
 async def withdraw_request(call: Call, asked: Closing) -> Deferred:
     """Withdraw a pending request, as its author or an administrator. Without authentication, anybody may."""
-    request, user = await _find_latest(call, asked.id, needs_user=False)
+    request, user = await _find_latest(call, asked.id, asked.revision, needs_user=False)
     if call.context.authenticator is not None and user != request.author and not _is_administrator(call):
         raise Denied(f"{REFUSED} Only its author or an administrator withdraws a request.")
     return _propose(call, request, WithdrawRequest(request.id, user, request.revision, read_message(asked.comment)))
@@ -283,7 +293,9 @@ def _when_decided(call: Call, request: Request, record: Callable[[Result], None]
         if isinstance(error, CasMismatch):
             remedy = f"{request.author} must repeat its operation with --request {_id_of(call, request)}"
             return RequestError(409, CONFLICT, f"the base of {_id_of(call, request)} has changed: {remedy}")
-        return RequestError(409, CONFLICT, str(error)) if isinstance(error, CommandRefused) else error
+        if isinstance(error, CommandRefused):
+            return keep_reason(error, RequestError(409, CONFLICT, str(error)))
+        return error
 
     return call.when_done(show, explain)
 
@@ -298,11 +310,16 @@ def _find(call: Call, id: int, action: Right) -> Request:
     raise Denied(f"{REFUSED} There is no request {id} that user '{call.request.user}' may see.")
 
 
-async def _find_latest(call: Call, id: int, *, needs_user: bool = True) -> tuple[Request, str]:
+async def _find_latest(
+    call: Call, id: int, revision: int | None = None, *, needs_user: bool = True
+) -> tuple[Request, str]:
     """Return a request and the user. Unless ``needs_user``, the user is empty while authentication is off."""
     user = require_user(call.context, call.request) if needs_user or call.context.authenticator is not None else ""
     await call.context.writes.confirm()
-    return _find(call, id, "w"), user
+    request = _find(call, id, "w")
+    if revision is not None and (revision != request.revision or request.stage not in PENDING):
+        raise Outdated(f"{_id_of(call, request)} is {request.stage}, with revision {request.revision}: read it again")
+    return request, user
 
 
 def _id_of(call: Call, request: Request) -> str:

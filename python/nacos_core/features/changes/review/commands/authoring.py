@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resources
@@ -135,15 +136,19 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         old = find_own(state, self.id, self.user)
         check_revision(state, old, self.revision)
+        return _revise(state, old, self, *self.rebuild(state, old), now_ms)
+
+    def rebuild(self, state: StateMachine, old: Request) -> tuple[list[Command], list[Edit]]:
+        """Return the new commands and edits of the request. Raise ``CommandRefused`` if it cannot be renewed."""
         commands, edits = state[Reviews].decode(old), old.edits
         if self.renews:
             if not all(isinstance(each, ConfigEdit) for each in commands):
                 name = state[Reviews].show_id(old.id)
                 text = f"repeat its operation with the option --request {name}, or the parameter reviewId"
-                raise CommandRefused(f"{name} was computed from the old state: {text}")
+                raise with_reason(CommandRefused(f"{name} was computed from the old state: {text}"), "not-renewable")
             commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
             check_renewal(state, _with_time(old, self), edits)
-        return _revise(state, old, self, commands, edits, now_ms)
+        return commands, edits
 
     def describe(self) -> tuple[str, str]:
         time = None if self.at_ms is None else f"time {self.at_ms}"

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.review.bases import check_due
@@ -58,16 +59,22 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
     def parts(self, state: StateMachine) -> Parts:
         return find_stored_parts(state, self.id)
 
-    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
+    def check(self, state: StateMachine, now_ms: int) -> Request:
+        """Return the request as approved. Raise ``CommandRefused`` if its stage, base or time forbids that."""
         request = self._decide(state, "scheduled", now_ms, ("open",))
         if state[Reviews].is_stale(request, is_due=request.at_ms <= now_ms):
             why = state[Reviews].explain_stale(request, f"the base of {state[Reviews].show_id(request.id)}")
-            raise CommandRefused(f"{why}: {request.author} must renew it")
+            raise with_reason(CommandRefused(f"{why}: {request.author} must renew it"), "stale", author=request.author)
+        if request.at_ms > now_ms:
+            check_schedule(state, request, now_ms)
+        return request
+
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
+        request = self.check(state, now_ms)
         if request.at_ms <= now_ms:
             if state[Reviews].list_behind(request, is_due=True):
                 return Refusal("cas")
             return _carry_out(state, request, index, now_ms) or "applied"
-        check_schedule(state, request, now_ms)
         publish_request(state, request, "review.decided", f"was approved by {self.user} and is scheduled", now_ms)
         return "scheduled"
 

@@ -35,6 +35,7 @@ from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import ANY, Action, Kind, check_namespace, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.numbers import integer
 from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
@@ -146,7 +147,7 @@ class SetValue(ChangeOfValue):
     restored: int = integer("restore", "Revision of an earlier version, whose text it gets again.")
 
 
-@endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
+@endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
 async def set_value(call: Call, asked: SetValue) -> ChangedValue:
     """Create or change a value, and fill in all configurations that refer to it. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
@@ -165,7 +166,7 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
     return await _change(call, asked, build_change(call, wanted))
 
 
-@endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
+@endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
 async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue:
     """Remove a value that no configuration refers to. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
@@ -191,7 +192,8 @@ async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> Chan
     users, users_count = await _find_users(call, change.reference)
     writes, request = call.context.writes, call.request
     forecast = await writes.foresee(command, request)
-    if forecast.is_unchanged and not read_terms(request).get("reviewAt"):  # review refuses such a schedule
+    # Review refuses a schedule that changes nothing.
+    if forecast.is_unchanged and not (read_terms(request).get("reviewAt") or is_forecast(request)):
         require_confirmed(forecast.objections, read_confirmed(request))
         return ChangedValue(None, users, users_count, meetings=forecast.meetings, is_unchanged=asked.is_dry_run)
     if asked.is_dry_run:

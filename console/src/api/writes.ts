@@ -1,0 +1,84 @@
+/** A write is a value. `WriteDialog` shows the node's forecast of it, and then sends that same value. */
+
+import { ApiError, type Data, encode, type Form, type Json, type PathsWith, type Query, transmit } from "./client";
+import { checked, fields, isFlag, isText, listOf, mapOf, oneOf, optional } from "./shapes";
+import { t } from "./texts";
+
+export interface Write<Result = unknown> {
+  method: "POST" | "PUT" | "DELETE";
+  path: string;
+  query?: object;
+  form?: object;
+  json?: object;
+  file?: File;
+  /** Only for the compiler. */
+  result?: Result;
+}
+
+/** `write.post(path, form)` and the like send nothing. */
+export const write = {
+  post: <P extends PathsWith<"post">>(path: P, form: Form<P, "post">): Write<Data<P, "post">> => ({ method: "POST", path, form: form as object }),
+  put: <P extends PathsWith<"put">>(path: P, form: Form<P, "put">): Write<Data<P, "put">> => ({ method: "PUT", path, form: form as object }),
+  delete: <P extends PathsWith<"delete">>(path: P, query: Query<P, "delete">): Write<Data<P, "delete">> => ({ method: "DELETE", path, query: query as object }),
+  json: <P extends PathsWith<"post">>(path: P, json: Json<P>, query = {}): Write<Data<P, "post">> => ({ method: "POST", path, json: json as object, query }),
+  upload: <P extends PathsWith<"post">>(path: P, file: File, query: object): Write<Data<P, "post">> => ({ method: "POST", path, file, query }),
+};
+
+/** Return a text that differs for different writes. */
+export function identify(of: Write | undefined): string {
+  return JSON.stringify([of, of?.file?.name, of?.file?.size, of?.file?.lastModified]);
+}
+
+/** The parameters of a write that give its reason, and store it for a review or for later. */
+export interface Terms {
+  changeMessage?: string;
+  review?: "open" | "draft" | "scheduled" | "override";
+  reviewAt?: number;
+}
+
+type OfApply = Data<"/nacos/v3/console/change/forecast", "post">;
+export type Meeting = Pick<OfApply["meetings"][number], "id" | "item" | "effect" | "isRollout">;
+
+const isEffect = (value: unknown): value is Meeting["effect"] => isText(value);
+export const isMeeting = fields({ id: isText, item: isText, effect: isEffect, isRollout: isFlag, text: isText });
+const isObjection = fields({ code: isText, text: isText, item: optional(isText), arguments: optional(mapOf(isText)) });
+const isItem = fields({ namespaceId: isText, groupName: isText, dataId: isText, grayName: isText, effect: oneOf(["creates", "changes", "removes"] as const) });
+const isPicture = fields({
+  seen: isText,
+  isUnchanged: isFlag,
+  items: listOf(isItem),
+  meetings: listOf(isMeeting),
+  objections: listOf(isObjection),
+  warnings: listOf(isText),
+});
+
+/** What the node says of a write before it is made. */
+export type Picture = Awaited<ReturnType<typeof foresee>>;
+export type Objection = Picture["objections"][number];
+
+export async function foresee(of: Write, terms: Terms) {
+  const path = of.path.replace("/nacos/v3/", "/nacos/v3/console/forecast/");
+  return checked(isPicture, await request({ ...of, path }, terms, {}));
+}
+
+/** Make a write, unless anything differs from this forecast of it. It confirms exactly the objections of that. */
+export async function perform<Result>(of: Write<Result>, terms: Terms, { seen, objections }: Picture): Promise<Result> {
+  const codes = [...new Set(objections.map((each) => each.code))].join();
+  try {
+    return (await request(of, terms, { ...(seen && { "Nacos-Seen": seen }), ...(codes && { "Nacos-Force": codes }) })) as Result;
+  } catch (error) {
+    throw error instanceof ApiError && [0, 502, 504].includes(error.status) ? new ApiError(0, 0, t("outcomeUnknown")) : error;
+  }
+}
+
+/** How long an answer may wait for a slow warning. */
+const RECEIPT_WAIT_MS = "2500";
+
+function request({ method, path, query, form, json, file }: Write, terms: Terms, headers: Record<string, string>): Promise<unknown> {
+  const parts = new FormData();
+  if (file) parts.append("file", file);
+  const body = form ? encode({ ...form, ...terms }) : json ? JSON.stringify(json) : file ? parts : null;
+  const text = encode({ ...query, ...(!form && terms) }).toString();
+  const type = json && { "Content-Type": "application/json" };
+  return transmit(method, path + (text && `?${text}`), { body, headers: { ...headers, ...type, "Nacos-Receipt": RECEIPT_WAIT_MS } });
+}

@@ -1,0 +1,48 @@
+"""How a request asks for its forecast, and how it is bound to one (docs/reference/objections.md).
+
+A forecast is the request itself below another path, so a member of an earlier release cannot take it for a write. It
+passes the handler and the stages of the real write, and ends where that would go to the log.
+"""
+
+from typing import Final
+
+from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.names import SEEN_HEADER
+from nacos_core.common.reasons import with_reason
+from nacos_core.errors import Coded, NacosCoreError
+from nacos_core.results.meetings import Picture
+from nacos_core.server.responses import CONFLICT
+
+FORECAST_PATH: Final = "/nacos/v3/console/forecast/"
+"""It takes the place of `/nacos/v3/` in the path of a write."""
+NO_WRITE: Final = Picture("none", is_unchanged=True)
+"""The forecast of a request whose handler answers without a write."""
+
+
+class Foreseen(NacosCoreError):
+    """Ends a request for a forecast. It is an error, so that no handler goes on as if it had written."""
+
+    def __init__(self, picture: Picture) -> None:
+        super().__init__("this is only a forecast")
+        self.picture = picture
+
+
+class Outdated(NacosCoreError, Coded):
+    """Something has changed since the sender of a write has seen it. Nothing was written."""
+
+    status = 409
+    code = CONFLICT
+
+    def __init__(self, text: str, reason: str = "outdated") -> None:
+        super().__init__(text)
+        with_reason(self, reason)
+
+
+def is_forecast(request: HttpRequest | GrpcRequest | None) -> bool:
+    """Return whether a request only asks what it would do."""
+    return isinstance(request, HttpRequest) and request.path.startswith(FORECAST_PATH)
+
+
+def read_seen(request: HttpRequest | GrpcRequest | None) -> str:
+    """Return the `seen` of the forecast to which a write is bound; empty if there is none."""
+    return request.headers.get(SEEN_HEADER, "") if isinstance(request, HttpRequest) else ""
