@@ -12,7 +12,7 @@ from reference.metrics import list_metrics
 
 from nacos_core.domain.releases import RELEASES
 from nacos_core.features.changes.review.commands.guarded import Guarded
-from nacos_core.features.webhooks.commands import AddTarget
+from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget
 from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.replication.commands import Command
@@ -36,6 +36,7 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     "the `--differences` of a [webhook](webhooks.md#contents). An older leader sends them to all": [
         AddTarget(Target("a", "", "standard", ""), gets_differences=True)
     ],
+    "a new signing secret of a webhook": [ChangeTarget(Target("a", "", "standard", ""), replaces_secret=True)],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""
 

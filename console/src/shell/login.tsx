@@ -19,7 +19,8 @@ export function Login() {
   const [signIn, setSignIn] = useState<string>();
   const [isRunning, setIsRunning] = useState(false);
   const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []); // above other dialogs
+  const show = () => dialog.current?.showModal(); // above other dialogs
+  useLayoutEffect(show, []);
   useEffect(() => void findSignIn().then(setSignIn, () => undefined), []);
   const submit = async (event: Event) => {
     event.preventDefault();
@@ -34,7 +35,8 @@ export function Login() {
     }
   };
   return (
-    <dialog ref={dialog} class="login" aria-label={t("logIn")} onCancel={(event) => event.preventDefault()}>
+    // Browsers close a dialog at the second Escape, even if it refuses. The view behind it is out of date.
+    <dialog ref={dialog} class="login" aria-label={t("logIn")} onCancel={(event) => event.preventDefault()} onClose={show}>
       <form onSubmit={submit}>
         <Brand />
         <TextField label={t("user")} value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />

@@ -34,3 +34,7 @@ RETIRED_VERSION: Final = 8
 """Log, snapshots: all former passwords of the administrator are kept, and a command's change of it is final."""
 SUCCESSION_VERSION: Final = 8
 """Log: the requests of a removed user get another name."""
+ONE_ID_VERSION: Final = 8
+"""Log: the messages in the history name a request or a rollout by the id of its change."""
+NEW_SECRET_VERSION: Final = 8
+"""Log: a change of a webhook can replace its signing secret."""

@@ -55,7 +55,7 @@ class ReleasedChanges:
     def _add_request(self, request: Request, applies: list[Record]) -> None:
         record = Record((), "request", request.changed_ms)
         if request.stage == "applied":
-            record = next((each for each in applies if each.message.endswith(request.origin)), record)
+            record = next((each for each in applies if each.message.endswith(request.describe_origin())), record)
             for key in {each.key for each in request.edits}:
                 self._requests.setdefault(key, []).append(request)
         self._add(
@@ -132,7 +132,9 @@ def is_gray_promotion(older: HistoryEvent, newer: HistoryEvent) -> bool:
 def _is_of_request(request: Request, event: HistoryEvent) -> bool:
     """Anybody can write the message of an approval, but not its time. Those of the AI registry have no message."""
     is_of_resource = event.source_user == request.author and bool(request.edits[0].resource_kind)
-    return event.stamped_ms == request.changed_ms and (event.message.endswith(request.origin) or is_of_resource)
+    return event.stamped_ms == request.changed_ms and (
+        event.message.endswith(request.describe_origin()) or is_of_resource
+    )
 
 
 def _is_of_rollout(rollout: Rollout, event: HistoryEvent) -> bool:

@@ -144,6 +144,10 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         """Return object and details for the audit log, without contents and secrets. None: it is not recorded."""
         return None
 
+    def describe_in(self, state: Any) -> tuple[str, str] | None:
+        """Return ``describe`` with the ids that people see. Requests store ``describe``, so that must not change."""
+        return self.describe()
+
     def digest(self, state: Any, now_ms: int) -> str | None:
         """Return the digest of its object for the audit log; None if the object does not exist or has none."""
         return None

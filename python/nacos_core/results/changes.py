@@ -149,6 +149,17 @@ class UndoObstacle(msgspec.Struct):
     """The first of the items that have changed since, or have expired."""
 
 
+class ReturnedClients(msgspec.Struct, rename="camel"):
+    """The listeners, as they are now, of the configurations that a rollout has left as they were."""
+
+    count: int
+    lacking_count: int
+    """Those that do not have the old content again."""
+    lacking: list[str]
+    """The first of their addresses."""
+    silent_member_count: int
+
+
 class ChangeDetails(msgspec.Struct):
     """A change with its items."""
 
@@ -160,6 +171,8 @@ class ChangeDetails(msgspec.Struct):
     """Effects of its undo that people may not expect."""
     objections: list[Objection] = []
     """Those that its undo would need to confirm."""
+    returned: ReturnedClients | None = None
+    """After a rollout without effect. Null once its configurations have changed, or if the user may read none."""
 
     @property
     def change_id(self) -> str:

@@ -51,6 +51,8 @@ class GrayRelease(msgspec.Struct, rename="camel"):
     """Empty if the user may only view the configuration."""
     time: int
     user: str | None
+    step_percent: int | None = None
+    """The step of the rollout that it belongs to. Its rule has the positions that select this share of the clients."""
 
     changed_at = Time("time")
 

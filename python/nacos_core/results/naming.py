@@ -258,6 +258,8 @@ class Attention(msgspec.Struct, rename="camel"):
     total_count: int
     missing_members: list[str]
     large_lists: list[LargeList] = []
+    small_losses: list[TroubledService] = []
+    """Services that are well, although failed instances were not replaced."""
 
 
 class InstanceWeight(msgspec.Struct, frozen=True, rename="camel"):

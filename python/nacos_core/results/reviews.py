@@ -96,6 +96,16 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     at = OptionalTime("scheduled_time")
 
 
+class RequestedSteps(msgspec.Struct, rename="camel"):
+    """The rollout that a request will start."""
+
+    steps: list[int]
+    pause_seconds: int
+    tolerance_percent: int
+    checks: list[str]
+    """The targets of its outside checks."""
+
+
 class ShownRequest(msgspec.Struct, rename="camel"):
     """A request with its exact difference."""
 
@@ -105,6 +115,8 @@ class ShownRequest(msgspec.Struct, rename="camel"):
     """Its effects beyond these changes, such as the steps of a rollout."""
     why_not_reviewer: str
     """Why the user cannot approve it; empty for a user who can."""
+    plan: RequestedSteps | None = None
+    """Null without steps, and once the request is closed."""
 
     @property
     def change_id(self) -> str:

@@ -143,9 +143,9 @@ class Call(msgspec.Struct, eq=False):
         self.context.writes.propose(command, self.when_done(show, explain), self.request)
         return DEFERRED
 
-    def note(self, action: str, object: str, detail: str = "") -> None:
+    def note(self, action: str, object: str, detail: str = "", change: str = "") -> None:
         """Record an operation that needs no command in the audit log."""
-        self.context.note(self.request, action, object, detail)
+        self.context.note(self.request, action, object, detail, change)
 
     def start(self, work: Callable[[], Awaitable[object]], *, is_waiting: bool = False) -> Deferred:
         """Do work that takes long in the background, and answer with its return value. See ``Background.start``."""

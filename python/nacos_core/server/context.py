@@ -7,13 +7,14 @@ import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest, Hub
 from nacos_core.common.names import REFUSED, Key
+from nacos_core.replication.proposals import Result
 
 if TYPE_CHECKING:
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.view import ClusterView
     from nacos_core.replication.commands import Command
     from nacos_core.replication.log_time import LogClock
-    from nacos_core.replication.proposals import Complete, Confirm
+    from nacos_core.replication.proposals import Confirm
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
     from nacos_core.server.clients.own import OwnClients
@@ -78,10 +79,10 @@ class Guard(Protocol):
 class Auditor(Protocol):
     """Records what authenticated users do."""
 
-    def watch(self, request: Request, command: Command) -> Complete | None:
-        """Return a function that records the command, to be called with its result. None: it is not recorded."""
+    def watch(self, request: Request, command: Command) -> Callable[[Result, str], None] | None:
+        """Return a function that records the command, given its result and any id of its change; or None."""
 
-    def note(self, request: Request | None, action: str, object: str, detail: str = "") -> None:
+    def note(self, request: Request | None, action: str, object: str, detail: str = "", change: str = "") -> None:
         """Record an operation that is no command. Without a request it is one of the server itself."""
 
     def note_attempt(self, request: Request, action: str, user: str, object: str, detail: str = "") -> None:
@@ -145,10 +146,10 @@ class Context(msgspec.Struct, kw_only=True):
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
         return self.objects[kind]  # type: ignore[return-value]
 
-    def note(self, request: Request, action: str, object: str, detail: str = "") -> None:
+    def note(self, request: Request, action: str, object: str, detail: str = "", change: str = "") -> None:
         """Record an operation that is no command in the audit log, if an authenticated user sent the request."""
         if request.user is not None and self.auditor is not None:
-            self.auditor.note(request, action, object, detail)
+            self.auditor.note(request, action, object, detail, change)
 
     def note_login(self, request: Request, user: str, failure: str = "") -> None:
         """Record a login in the audit log, or the reason why it has failed."""
@@ -158,6 +159,8 @@ class Context(msgspec.Struct, kw_only=True):
     def note_refusal(self, request: Request, reason: str) -> None:
         """Record in the audit log that a request lacks a login or a right, and tell the watchers."""
         if isinstance(request, HttpRequest):
+            if _asks_for_login(request):
+                return
             for watch in self.refusal_watchers:
                 watch(request)
         if self.authenticator is not None and self.auditor is not None:
@@ -165,3 +168,13 @@ class Context(msgspec.Struct, kw_only=True):
             self.auditor.note_attempt(
                 request, "access.refused", request.user or "", name, reason.removeprefix(f"{REFUSED} ")
             )
+
+
+def _asks_for_login(request: HttpRequest) -> bool:
+    """Return whether the console asks, without any credentials, whether it must show its login."""
+    has_credentials = not request.headers.keys().isdisjoint(("accesstoken", "authorization", "username", "password"))
+    return (
+        request.path.endswith("/console/session")
+        and request.parameters.keys() <= {"namespaceId"}
+        and not has_credentials
+    )

@@ -1,12 +1,12 @@
 /** Changes by users and access tokens, the latest first. */
 
-import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Empty, useData } from "../../components/data";
 import { Dialog } from "../../components/dialog";
+import { type Fact, Facts } from "../../components/facts";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { useLocalRows } from "../../components/rows";
@@ -110,7 +110,7 @@ function columns(): Column<Entry>[] {
       isSortable: true,
       isOptional: true,
     },
-    { name: "detail", title: t("detail"), width: "minmax(60px, 2.8fr)", cell: (each) => actionOf(each).detail, isOptional: true },
+    { name: "detail", title: t("detail"), width: "minmax(60px, 2.8fr)", cell: (each) => [each.changeId, actionOf(each).detail].filter(Boolean).join(" · "), isOptional: true },
     { name: "user", title: t("user"), width: "minmax(60px, 0.8fr)", cell: (each) => each.user, isSortable: true, isOptional: true },
     {
       name: "time",
@@ -128,8 +128,9 @@ function EntryDialog({ entry }: { entry: Entry }) {
   const { action, detail } = actionOf(entry);
   const { name, place } = objectOf(entry);
   const { before, after, forwardedFor } = entry;
-  const lines = [
+  const lines: Fact[] = [
     [t("object"), place ? `${place} / ${name}` : name],
+    [t("change"), entry.changeId && <a href={href("change", { id: entry.changeId })}>{entry.changeId}</a>],
     [t("detail"), detail],
     [t("user"), entry.user],
     [t("time"), fullTime(msOf(entry))],
@@ -139,16 +140,7 @@ function EntryDialog({ entry }: { entry: Entry }) {
   return (
     <Dialog title={action} onClose={() => setQuery({ entry: undefined })}>
       {entry.unconfirmed && <p class="notice">{t("unconfirmedText")}</p>}
-      <dl class="details">
-        {lines
-          .filter(([, value]) => value)
-          .map(([title, value]) => (
-            <Fragment key={title}>
-              <dt>{title}</dt>
-              <dd>{value}</dd>
-            </Fragment>
-          ))}
-      </dl>
+      <Facts lines={lines} />
     </Dialog>
   );
 }

@@ -30,6 +30,7 @@ export const ACTIONS: Record<string, Name> = {
   "gray.remove": "grayRemove",
   "rollout.start": "rolloutStart",
   "rollout.start.checked": "rolloutStart",
+  "rollout.item": "rolloutStart",
   "rollout.pause": "rolloutPause",
   "rollout.continue": "rolloutContinue",
   "rollout.abort": "rolloutAbort",
@@ -97,6 +98,8 @@ export const ACTIONS: Record<string, Name> = {
   "backup.read": "backupRead",
   "clients.redirect": "clientsRedirect",
   "clients.rebalance": "clientsRebalance",
+  "cluster.resume": "clusterResume",
+  "site.promote": "sitePromote",
   "member.add": "memberAdd",
   "member.remove": "memberRemove",
   "leader.transfer": "leaderTransfer",
@@ -154,9 +157,14 @@ function wordOfAction(action: string): string | undefined {
 
 /** The details of an apply start with the number of its changes. */
 function withCounts(text: string): string {
-  return text.replace(/(?<=^| )(\d+) changed(?:, takes back apply (\d+))?(?=:|$)/, (_, count: string, id?: string) =>
-    t(id ? "undoneCount" : "changedCount", { count: Number(count), id: id ?? "" }),
-  );
+  return text.replace(/(?<=^| )(\d+) changed(?=[:,]|$)/, (_, count: string) => t("changedCount", { count: Number(count) }));
+}
+
+/** The details of an undo and of an approved edit have a phrase before the reason. */
+function withOrigin(text: string): string {
+  return text
+    .replace(/(?<=^|^[^:]*, )takes back (?=[a-z]+-\d)/, `${t("takesBack")} `)
+    .replace(/^requested by /, `${t("requestedBy")} `);
 }
 
 /** Return a text that may start with an action and its object, with words for them. */
@@ -172,7 +180,7 @@ export function actionOf({ action, detail = "" }: Entry): { action: string; deta
   const change = action === METADATA ? wordOf(CHANGES, kind) : undefined;
   if (change) return { action: change, detail: rest.replace(/ cluster=DEFAULT(?= |$)/, "") };
   const hasKind = /^(gray|role|token)\./.test(action);
-  return { action: wordOfAction(action) ?? action, detail: hasKind ? withKind(detail) : action.startsWith("config.apply") ? withCounts(detail) : detail };
+  return { action: wordOfAction(action) ?? action, detail: hasKind ? withKind(detail) : withOrigin(/^config\.(apply|undo)/.test(action) ? withCounts(detail) : detail) };
 }
 
 /** Return the name of the object, and for configurations, services and values their place. */

@@ -1,16 +1,16 @@
 /** One change: its author and reason, its clients, its differences, and the way to take it back. */
 
-import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { href, queryValue, redirect, setQuery } from "../../address";
 import { api } from "../../api/client";
 import { Show, useData } from "../../components/data";
+import { type Fact, Facts } from "../../components/facts";
 import { NamespaceTag } from "../../components/namespace";
 import { fullTime, relativeTime } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { session } from "../../session";
 import { RequestDifferences } from "../review/request";
-import { Card } from "../rollouts/card";
+import { RolloutCard } from "../rollouts/card";
 import { FindingNotice } from "../timeline/findings";
 import { CHANGE, type Change, countsOf, type Details, findUnapplied, kindOf, namesOf } from "./changes";
 import { Items } from "./items";
@@ -39,7 +39,7 @@ function OneChange({ id }: { id: string }) {
   );
 }
 
-function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
+function Shown({ change, obstacle, returned, reload }: Details & { reload: () => void }) {
   // The session has the rights in a namespace that nobody has created only while the address names it.
   const unknown = change.namespaces.find((id) => !session.value?.namespaces.some((each) => each.namespace === id));
   useEffect(() => void (unknown && setQuery({ namespace: unknown })), []);
@@ -63,21 +63,21 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
       ))}
       {isInEffect && obstacle && <Obstacle obstacle={obstacle} />}
       {(isInEffect || change.isOpen) && <Releases key={change.state} change={change} />}
-      <Facts change={change} hasNoLoss={losses.hasNoLoss} />
-      {change.rolloutId && <Rollout change={change} />}
+      <Summary change={change} hasNoLoss={losses.hasNoLoss} />
+      {change.rolloutId && <RolloutCard change={change} returned={returned} reload={reload} />}
       {requestId ? <RequestDifferences id={requestId} /> : <Items change={change} />}
     </>
   );
 }
 
-function Facts({ change, hasNoLoss }: { change: Change; hasNoLoss: boolean }) {
+function Summary({ change, hasNoLoss }: { change: Change; hasNoLoss: boolean }) {
   const { items, clients, requestId, rolloutId, undoesId, undoneById } = change;
   const [first] = items;
   const delivery =
     first?.type === "config" && items.length === 1
       ? href("receivers", { namespace: first.namespaceId, group: first.groupName, name: first.name })
       : href("delivery", { namespace: change.namespaces.length === 1 ? change.namespaces[0] : "*" });
-  const facts: [name: string, value: ComponentChildren][] = [
+  const facts: Fact[] = [
     [t("message"), change.message],
     [t("author"), change.user],
     [t("reviewer"), change.reviewer],
@@ -109,24 +109,7 @@ function Facts({ change, hasNoLoss }: { change: Change; hasNoLoss: boolean }) {
           <NamespaceTag key={each} id={each} />
         ))}
       </div>
-      <dl class="details">{facts.filter(([, value]) => value).map(([name, value]) => [<dt>{name}</dt>, <dd>{value}</dd>])}</dl>
+      <Facts lines={facts} />
     </>
-  );
-}
-
-function Rollout({ change }: { change: Change }) {
-  const { rolloutId, isOpen } = change;
-  const found = useData(
-    (signal) => api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: "*" }, signal),
-    [isOpen],
-    isOpen ? { refreshSeconds: 1 } : {},
-  );
-  return (
-    <Show of={found}>
-      {(all) => {
-        const rollout = all.find((each) => each.id === rolloutId);
-        return rollout && <Card rollout={rollout} name={namesOf(change)} reload={found.reload} />;
-      }}
-    </Show>
   );
 }

@@ -7,6 +7,7 @@ import { Empty, Show, useData } from "../../components/data";
 import { fullTime } from "../../components/time";
 import { CHANGE, type Change, loadChanges } from "./changes";
 import { ChangeFilters, readFilters } from "./filters";
+import { useLosses } from "./losses";
 import { Removed } from "./removed";
 import { ChangeRows } from "./rows";
 import { t } from "./texts";
@@ -58,11 +59,12 @@ function List() {
 }
 
 function Rows({ title, changes }: { title: string; changes: readonly Change[] }) {
+  const findLosses = useLosses(changes);
   if (!changes.length) return null;
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      <ChangeRows changes={changes} />
+      <ChangeRows changes={changes} findLosses={findLosses} />
     </section>
   );
 }

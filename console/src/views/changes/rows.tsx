@@ -6,13 +6,12 @@ import { describeFinding } from "../timeline/findings";
 import { isFailure } from "../timeline/words";
 import { type Change, countsOf, hrefOf, kindOf, namesOf } from "./changes";
 import { ChangedKeys } from "./keys";
-import { type Losses, useLosses } from "./losses";
+import type { Losses } from "./losses";
 import { Clients, Override, State } from "./tags";
 
 const KEYS_COUNT_MAX = 4;
 
-export function ChangeRows({ changes }: { changes: readonly Change[] }) {
-  const findLosses = useLosses(changes);
+export function ChangeRows({ changes, findLosses }: { changes: readonly Change[]; findLosses: (change: Change) => Losses }) {
   return (
     <ol class="change-rows">
       {changes.map((each) => (

@@ -5,6 +5,7 @@ import type { Change } from "./changes";
 import { t } from "./texts";
 
 const STATES = {
+  done: ["done", "good"],
   draft: ["draft", ""],
   open: ["waitsForReview", "warn"],
   scheduled: ["scheduled", ""],
@@ -17,10 +18,10 @@ const STATES = {
   aborted: ["aborted", "warn"],
 } as const;
 
-/** A change that is simply in effect has no tag. */
-export function State({ change: { state, percent, undoneById, dueTime, isStale } }: { change: Change }) {
+/** The state of a change on every page. In lists, a change that is simply in effect has no tag. */
+export function State({ change: { state, percent, undoneById, dueTime, isStale }, showsDone }: { change: Change; showsDone?: boolean }) {
   if (undoneById) return <span class="tag warn">{t("takenBack")}</span>;
-  if (state === "done") return null;
+  if (state === "done" && !showsDone) return null;
   const [text, tone] = STATES[state];
   return (
     <span class={`tag ${isStale ? "bad" : tone}`} title={dueTime ? fullTime(dueTime) : undefined}>

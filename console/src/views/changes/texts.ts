@@ -31,6 +31,7 @@ export const t = textsOf({
   config: ["Configuration", "配置"],
   createdCount: ["{count} created", "创建 {count} 项"],
   denied: ["You do not have the rights to take it back.", "您没有撤销此变更的权限。"],
+  done: ["Applied", "已生效"],
   draft: ["Draft", "草稿"],
   everywhere: ["Search all namespaces", "搜索所有命名空间"],
   expired: ["It cannot be taken back: the earlier versions are no longer kept.", "无法撤销：之前的版本已不再保留。"],

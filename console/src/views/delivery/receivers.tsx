@@ -130,7 +130,11 @@ function Versions({ versions, clients }: { versions: readonly Version[]; clients
 }
 
 function Clients({ clients, versions }: { clients: readonly Receiver[]; versions: readonly Version[] }) {
-  const [text, show, version] = [queryValue("client"), queryValue("show"), queryValue("version")];
+  const releases = versions.flatMap((each) => (each.grayName ? [each.grayName] : []));
+  const [text, asked] = [queryValue("client"), queryValue("show")];
+  // A release or a version may have gone since it was chosen. Its filter would hide all clients, and have no control.
+  const show = ["behind", "rejected", ...releases.map((name) => `gray:${name}`)].includes(asked) ? asked : "";
+  const version = versions.map((each) => idOf(each.md5)).find((id) => id === queryValue("version"));
   const part = text.toLowerCase();
   const shown = clients.filter(
     (each) =>
@@ -142,7 +146,6 @@ function Clients({ clients, versions }: { clients: readonly Receiver[]; versions
   );
   shown.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const rows = useLocalRows(shown, place, JSON.stringify([text, show, version]));
-  const releases = versions.flatMap((each) => (each.grayName ? [each.grayName] : []));
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
   return (
     <>

@@ -10,9 +10,11 @@ import { Time } from "../../components/time";
 import { describeRelease, type Release } from "./rules";
 import { t } from "./texts";
 
+const REFRESH = { refreshSeconds: 5 };
+
 export default function GrayReleases() {
   const where = namespace();
-  const found = useData((signal) => api.get("/nacos/v3/console/cs/config/gray/all", { namespaceId: where }, signal), [where]);
+  const found = useData((signal) => api.get("/nacos/v3/console/cs/config/gray/all", { namespaceId: where }, signal), [where], REFRESH);
   const rows = useLocalRows(found.data, place, where);
   return (
     <div class="view">

@@ -35,12 +35,12 @@ export function ruleOf(release: Release): Rule {
 
 /** Return whether a rollout has made a release, which only that rollout should change. */
 export function isStep(release: Release): boolean {
-  return release.kind === "step" || (release.kind === "percent" && release.rule.includes("~"));
+  return release.kind === "step" || typeof release.stepPercent === "number";
 }
 
-/** Describe the clients of a release. The rule of a step starts with its percentage. */
+/** Describe the clients of a release. */
 export function describeRelease(release: Release): string {
-  return isStep(release) ? t("stepOf", { share: Number.parseFloat(release.rule) }) : describe(ruleOf(release));
+  return isStep(release) ? t("stepOf", { share: release.stepPercent ?? Number.parseFloat(release.rule) }) : describe(ruleOf(release));
 }
 
 /** Return the parameter of requests that carries the rule. */

@@ -15,6 +15,8 @@ import { describeReason } from "../timeline/words";
 import { t } from "./texts";
 
 type Config = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number];
+type Stale = NonNullable<Data<"/nacos/v3/console/cs/config/delivery/list">["staleClients"]>[number];
+type Login = NonNullable<Data<"/nacos/v3/auth/logins">["clients"]>[number];
 type Unchecked = Data<"/nacos/v3/console/ns/unchecked">["instances"][number];
 type Request = Data<"/nacos/v3/console/review/request/list">["pageItems"][number];
 
@@ -39,11 +41,11 @@ export function Lines({ children }: { children: readonly ComponentChildren[] }) 
 interface LineProps {
   name: string;
   link: string;
-  tag: ComponentChildren;
+  tag?: ComponentChildren;
   namespaces: readonly string[];
   group?: string;
   facts: readonly (string | null)[];
-  timeMs: number | null;
+  timeMs?: number | null;
   action?: ComponentChildren;
 }
 
@@ -85,7 +87,7 @@ export function ServiceLine({ service, reload }: { service: Troubled; reload: ()
       namespaces={[namespaceId]}
       group={groupName}
       facts={[
-        service.state === "degraded" ? describeLoss(service) : t(health, { healthy: healthyCount, count: instancesCount }),
+        ["degraded", "well"].includes(service.state) ? describeLoss(service) : t(health, { healthy: healthyCount, count: instancesCount }),
         service.state === "flapping" ? t("departures", { count: departuresCount }) : null,
         describeReason(service.reason),
       ]}
@@ -104,7 +106,6 @@ export function UncheckedLine({ instance: { namespaceId, groupName, serviceName,
       namespaces={[namespaceId]}
       group={groupName}
       facts={[reason]}
-      timeMs={null}
     />
   );
 }
@@ -119,9 +120,30 @@ export function RejectionLine({ config }: { config: Config }) {
       namespaces={[namespaceId]}
       group={groupName}
       facts={[t("rejectedBy", { count: rejectedCount }), appliedCount ? t("appliedBy", { count: appliedCount }) : null]}
-      timeMs={null}
     />
   );
+}
+
+export function WarningLine({ config: { namespaceId, groupName, dataId, warnedCount = 0, warning = "" } }: { config: Config }) {
+  return (
+    <Line
+      name={dataId}
+      link={href("receivers", { namespace: namespaceId, group: groupName, name: dataId })}
+      namespaces={[namespaceId]}
+      group={groupName}
+      facts={[t("warnedBy", { count: warnedCount }), warning]}
+    />
+  );
+}
+
+export function StaleLine({ client: { application, address, namespaceId, kind, names, text } }: { client: Stale }) {
+  const lacked = t(kind === "config" ? "lacksConfigs" : "lacksLists", { names: names.map(([, name]) => name).join(", ") || "?" });
+  const link = href(kind === "config" ? "delivery" : "services", { namespace: namespaceId });
+  return <Line name={`${application} ${address}`} link={link} namespaces={[namespaceId]} facts={[lacked, text]} />;
+}
+
+export function LoginLine({ login: { application, addresses = [], user, text = "" } }: { login: Login }) {
+  return <Line name={application || user} link={href("refusals")} namespaces={[]} facts={[addresses.join(", "), text]} />;
 }
 
 export function RequestLine({ request }: { request: Request }) {

@@ -7,14 +7,16 @@ import { type Loaded, Loading, titleOf } from "../../components/data";
 import { Icon } from "../../components/icons";
 import { may, readsAll, session } from "../../session";
 import { useClusterTroubles } from "../../shell/troubles";
+import { useLosses } from "../changes/losses";
 import { ChangeRows } from "../changes/rows";
+import { isFailure } from "../timeline/words";
 import { Connect } from "./connect";
-import { Lines, RejectionLine, RequestLine, RolloutLine, ServiceLine, TroubleLine, UncheckedLine } from "./lines";
-import { useChanges, useIsUnused, useRejections, useRequests, useServices, useUncheckedInstances } from "./parts";
+import { Lines, LoginLine, RejectionLine, RequestLine, RolloutLine, ServiceLine, StaleLine, TroubleLine, UncheckedLine, WarningLine } from "./lines";
+import { useChanges, useEndedLogins, useIsUnused, useKeys, useRejections, useRequests, useServices, useUncheckedInstances } from "./parts";
 import { t } from "./texts";
 
 interface Part {
-  name: "cluster" | "services" | "instances" | "rejections" | "waiting";
+  name: "cluster" | "services" | "instances" | "losses" | "rejections" | "clients" | "warnings" | "waiting";
   sources: readonly Loaded<unknown>[];
   lines: readonly ComponentChildren[];
   /** Why lines may be missing, apart from failed requests. */
@@ -28,6 +30,9 @@ export default function Overview() {
   const rejections = useRejections();
   const requests = useRequests();
   const changes = useChanges();
+  const logins = useEndedLogins();
+  const latest = useKeys(changes.data?.latest ?? []);
+  const findLosses = useLosses(latest);
   const isUnused = useIsUnused();
   const parts: Part[] = [
     {
@@ -42,6 +47,11 @@ export default function Overview() {
       gap: services.data && (describeSilent(services.data.missingMembers) || describeRest(services.data.totalCount, services.data.services)),
     },
     {
+      name: "losses",
+      sources: [],
+      lines: services.data?.smallLosses?.map((each) => <ServiceLine service={each} reload={services.reload} />) ?? [],
+    },
+    {
       name: "instances",
       sources: [unchecked],
       lines: unchecked.data?.instances.map((each) => <UncheckedLine instance={each} />) ?? [],
@@ -54,6 +64,16 @@ export default function Overview() {
       gap: describeRejectionsGap(rejections.data),
     },
     {
+      name: "clients",
+      sources: [logins],
+      lines: [
+        ...(logins.data?.clients?.filter((each) => each.isActive).map((each) => <LoginLine login={each} />) ?? []),
+        ...(rejections.data?.staleClients?.map((each) => <StaleLine client={each} />) ?? []),
+      ],
+      gap: describeSilent(rejections.data?.uncheckedMembers ?? []) || logins.data?.unknown?.join("; "),
+    },
+    { name: "warnings", sources: [], lines: rejections.data?.warned.map((each) => <WarningLine config={each} />) ?? [] },
+    {
       name: "waiting",
       sources: [requests, changes],
       lines: [
@@ -65,6 +85,7 @@ export default function Overview() {
   ];
   const shown = parts.filter((each) => each.lines.length || each.gap);
   const failed = parts.filter((part) => part.sources.some((each) => each.error));
+  const hasFailure = latest.some((each) => findLosses(each).found.some(({ losses }) => losses.some(isFailure)));
   const isChecking = parts.some((part) => part.sources.some((each) => each.data === undefined && !each.error));
   return (
     <div class="view overview">
@@ -77,7 +98,7 @@ export default function Overview() {
         <Section key={each.name} part={each} />
       ))}
       {isChecking && <Loading />}
-      {!isChecking && !shown.length && !failed.length && <AllWell />}
+      {!isChecking && !shown.length && !failed.length && (hasFailure ? <p class="notice">{t("failedLately")}</p> : <AllWell />)}
       {isUnused && !services.data?.totalCount && <Connect />}
       {changes.data && may("v", "config", ALL_NAMESPACES) && (
         <section aria-label={t("latest")}>
@@ -85,7 +106,7 @@ export default function Overview() {
             <h2>{t("latest")}</h2>
             <a href={href("changes", { namespace: ALL_NAMESPACES })}>{t("allChanges")}</a>
           </header>
-          {changes.data.latest.length ? <ChangeRows changes={changes.data.latest} /> : <p class="muted">{t("noChanges")}</p>}
+          {latest.length ? <ChangeRows changes={latest} findLosses={findLosses} /> : <p class="muted">{t("noChanges")}</p>}
         </section>
       )}
     </div>

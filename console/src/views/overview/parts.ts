@@ -4,7 +4,7 @@ import { useRef } from "preact/hooks";
 import { ALL_NAMESPACES } from "../../address";
 import { api } from "../../api/client";
 import { useData } from "../../components/data";
-import { may } from "../../session";
+import { may, readsAll } from "../../session";
 import { type Change, isApplied, loadChanges } from "../changes/changes";
 
 const DELIVERIES = "/nacos/v3/console/cs/config/delivery/list";
@@ -22,14 +22,20 @@ export function useUncheckedInstances() {
 }
 
 async function loadRejections(signal: AbortSignal) {
-  const { items, totalCount, silentMemberCount } = await api.get(DELIVERIES, { namespaceId: ALL_NAMESPACES, behind: true }, signal);
-  const rejected = items.filter((each) => each.rejectedCount > 0);
+  const found = await api.get(DELIVERIES, { namespaceId: ALL_NAMESPACES, behind: true, staleClients: true }, signal);
+  const rejected = found.items.filter((each) => each.rejectedCount > 0);
   // Rejected ones come first, so only a list that has nothing else may lack some.
-  return { rejected, isCut: rejected.length === items.length && totalCount > items.length, silentMemberCount };
+  const isCut = rejected.length === found.items.length && found.totalCount > found.items.length;
+  return { ...found, rejected, warned: found.items.filter((each) => each.warnedCount), isCut };
 }
 
 export function useRejections() {
   return useData(loadRejections, [], REFRESH);
+}
+
+/** Only those who may read everything learn whose login has ended. */
+export function useEndedLogins() {
+  return useData(async (signal) => (readsAll() ? api.get("/nacos/v3/auth/logins", { scope: "ended" }, signal) : null), [], REFRESH);
 }
 
 export function useRequests() {
@@ -41,8 +47,8 @@ function waitsForUser({ state, namespaces }: Change): boolean {
 }
 
 async function loadLatest(signal: AbortSignal) {
-  let found = await loadChanges({ keys: true }, 1, signal);
-  if (found.hasMore && found.changes.at(-LATEST_COUNT)?.isOpen) found = await loadChanges({ keys: true }, PAGES_COUNT_MAX, signal);
+  let found = await loadChanges({}, 1, signal);
+  if (found.hasMore && found.changes.at(-LATEST_COUNT)?.isOpen) found = await loadChanges({}, PAGES_COUNT_MAX, signal);
   const { changes, hasMore } = found;
   return {
     rollouts: changes.filter(waitsForUser),
@@ -53,6 +59,14 @@ async function loadLatest(signal: AbortSignal) {
 
 export function useChanges() {
   return useData(loadLatest, [], REFRESH);
+}
+
+/** Add the names of the changed keys when they arrive. The node compares versions for them, which can take seconds. */
+export function useKeys(changes: readonly Change[]): Change[] {
+  const since = changes.at(-1)?.time;
+  const ids = changes.map((each) => `${each.changeId} ${each.state}`).join();
+  const keyed = useData(async (signal) => (since ? (await loadChanges({ keys: true, since }, 1, signal)).changes : []), [ids]).data;
+  return changes.map((each) => ({ ...each, items: keyed?.find((it) => it.changeId === each.changeId)?.items ?? each.items }));
 }
 
 async function findIsUnused(signal: AbortSignal): Promise<boolean> {

@@ -12,6 +12,7 @@ export const t = textsOf({
     "If this is the address of a proxy, use that of the node. Clients also need its gRPC port: the HTTP port + 1000.",
     "如果这是代理的地址，请改用节点自身的地址。客户端还需要访问其 gRPC 端口，即 HTTP 端口 + 1000。",
   ],
+  clients: ["Applications that are cut off or stale", "被断开或数据过期的应用"],
   cluster: ["Troubles of the cluster", "集群故障"],
   connect: ["Connect your first application", "接入第一个应用"],
   connectText: [
@@ -21,9 +22,16 @@ export const t = textsOf({
   departures: ["{count} {departure|departures} in 10 minutes", "10 分钟内掉线 {count} 次"],
   everywhere: ["All namespaces", "所有命名空间"],
   examples: ["Examples", "示例"],
+  failedLately: [
+    "No service is down now, but instances have failed after one of the latest changes.",
+    "目前没有不可用的服务，但最近的某项变更之后曾有实例故障。",
+  ],
   healthyOf: ["{healthy} of {count} healthy", "{healthy}/{count} 健康"],
   instances: ["Persistent instances that are not checked", "未做健康检查的持久化实例"],
+  lacksConfigs: ["Stale configurations: {names}", "过期的配置：{names}"],
+  lacksLists: ["Stale instance lists: {names}", "过期的实例列表：{names}"],
   latest: ["Latest changes", "最近的变更"],
+  losses: ["Services that have lost instances", "失去部分实例的服务"],
   missingMembers: ["This may be incomplete: no report from {members}.", "结果可能不完整：未收到 {members} 的数据。"],
   noChanges: ["No recent changes were found.", "没有找到最近的变更。"],
   noInstances: ["No instances", "无实例"],
@@ -63,6 +71,8 @@ export const t = textsOf({
     "这些实例故障后仍显示为健康。请把它们的网段加入 --health-check-networks，或关闭其集群的健康检查。",
   ],
   waiting: ["Waiting for you", "待您处理"],
+  warnedBy: ["{count} {client warns|clients warn}", "{count} 个客户端发出警告"],
+  warnings: ["Configurations that are applied with a warning", "已应用但有警告的配置"],
   wellForUser: [
     "All is well in what you may read, and nothing waits for you.",
     "您有权读取的内容一切正常，也没有待您处理的事项。",

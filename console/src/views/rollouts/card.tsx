@@ -1,23 +1,52 @@
 /** The card that shows a rollout on the page of its change. */
 
+import { useEffect } from "preact/hooks";
 import { href } from "../../address";
 import { api } from "../../api/client";
 import { keyOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
+import { Show, useData } from "../../components/data";
 import { confirm } from "../../components/dialog";
 import { formatDuration } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
+import { type Change, type Details, namesOf } from "../changes/changes";
+import { State } from "../changes/tags";
 import { Evidence, type Rollout } from "./evidence";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
 
 const TONES = { "running": "", "finished": "good", "paused": "warn", "waiting": "warn", "aborted": "warn", "taken-back": "bad" };
 
-export function Card({ rollout, name, reload }: { rollout: Rollout; name: string; reload: () => void }) {
-  const { state, step, evidence, namespaceId, configsCount, valuesCount } = rollout;
+interface Props extends Pick<Details, "change" | "returned"> {
+  reload: () => void;
+}
+
+export function RolloutCard({ change, returned = null, reload }: Props) {
+  const load = (signal: AbortSignal) => api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: "*" }, signal);
+  const found = useData(load, [change.state], change.isOpen ? { refreshSeconds: 1 } : {});
+  const rollout = found.data?.find((each) => each.id === change.rolloutId);
+  useEffect(() => void (change.isOpen && rollout && reload()), [rollout?.state, rollout?.step]);
+  return <Show of={found}>{() => rollout && <Card rollout={rollout} change={change} returned={returned} reload={reload} />}</Show>;
+}
+
+/** The clients as they are now, after a rollout that has ended without effect. */
+function Returned({ count, lackingCount, lacking, silentMemberCount }: NonNullable<Details["returned"]>) {
+  const addresses = lacking.join(", ") + (lackingCount > lacking.length ? " …" : "");
+  return (
+    <p class="rollout-line">
+      <strong>{count ? t("returned", { returned: count - lackingCount, count }) : t("noListener")}</strong>
+      {lackingCount > 0 && <span class="tag warn">{t("lacking", { addresses })}</span>}
+      {silentMemberCount > 0 && <span class="tag warn">{t("silentCount", { count: silentMemberCount })}</span>}
+    </p>
+  );
+}
+
+function Card({ rollout, change, returned, reload }: Props & { rollout: Rollout }) {
+  const name = namesOf(change);
+  const { state, step, namespaceId, configsCount, valuesCount } = rollout;
   const reason = translateReason(rollout);
-  const tone = state === "finished" && evidence.allowedCount ? "warn" : TONES[state];
+  const tone = TONES[state];
   const isActive = !rollout.endTime;
   const seconds = Math.ceil((rollout.dueTime - Date.now()) / 1000);
   const one = { group: rollout.groupName, name: rollout.dataId };
@@ -36,8 +65,8 @@ export function Card({ rollout, name, reload }: { rollout: Rollout; name: string
     <article class="rollout" aria-label={name}>
       <div class="rollout-line">
         <h2>{t("title")}</h2>
-        <span class={`tag ${tone}`} role="status">
-          {t(state)}
+        <span role="status">
+          <State change={change} showsDone />
         </span>
         <span class="space" />
         <span class="muted">
@@ -62,6 +91,7 @@ export function Card({ rollout, name, reload }: { rollout: Rollout; name: string
           </span>
         </p>
       )}
+      {returned && <Returned {...returned} />}
       <Evidence rollout={rollout} />
       <div class="rollout-line">
         <a href={clients}>{t("receivers")}</a>

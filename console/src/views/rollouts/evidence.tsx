@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import type { Data } from "../../api/client";
-import { formatDuration } from "../../components/time";
+import { formatDuration, fullTime } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
@@ -15,7 +15,7 @@ const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "rejectedCo
 
 type Row = [name: string, result: ComponentChildren];
 
-export function Evidence({ rollout: { selected, others, evidence } }: { rollout: Rollout }) {
+export function Evidence({ rollout: { selected, others, evidence, endTime } }: { rollout: Rollout }) {
   const { clientsCount, instancesCount, appliedCount, rejectedCount, unheardCount, allowedCount, checks } = evidence;
   const warning = (text: string) => <span class="tag warn">{text}</span>;
   const watched = [
@@ -24,8 +24,8 @@ export function Evidence({ rollout: { selected, others, evidence } }: { rollout:
     formatDuration(evidence.seconds),
   ];
   const rows: Row[] = [
-    [t("selected"), selected.count > 0 && <Addresses group={selected} />],
-    [t("others"), others.count > 0 && <Addresses group={others} />],
+    [t("selected"), selected.count > 0 && <Addresses group={selected} isPast={endTime > 0} />],
+    [t("others"), others.count > 0 && <Addresses group={others} isPast={endTime > 0} />],
     [t("withoutCanary"), evidence.withoutCanary],
     [t("watched"), selected.count ? watched.filter(Boolean).join(" · ") : warning(t("noClient"))],
     [t("reports"), appliedCount || rejectedCount ? t("reported", { appliedCount, rejectedCount }) : t("none")],
@@ -45,8 +45,8 @@ export function Evidence({ rollout: { selected, others, evidence } }: { rollout:
     [t("allowed"), allowedCount > 0 && warning(t("stepsCount", { count: allowedCount }))],
   ];
   return (
-    <table class="evidence">
-      <caption>{t("evidence")}</caption>
+    <table class={endTime ? "evidence muted" : "evidence"}>
+      <caption>{endTime ? t("pastEvidence", { time: fullTime(endTime) }) : t("evidence")}</caption>
       <tbody>
         {rows.filter(([, result]) => result).map(([name, result]) => (
           <tr key={name}>
@@ -61,12 +61,12 @@ export function Evidence({ rollout: { selected, others, evidence } }: { rollout:
   );
 }
 
-function Addresses({ group }: { group: Rollout["selected"] }) {
+function Addresses({ group, isPast }: { group: Rollout["selected"]; isPast: boolean }) {
   const troubles = TROUBLES.filter((each) => group[each]);
   const count = troubles.reduce((rest, each) => rest - group[each], group.count);
   return (
     <>
-      {t("well", { count, all: group.count })}
+      {t(isPast ? "wereWell" : "well", { count, all: group.count })}
       {troubles.map((each) => (
         <span key={each} class={each === "behindCount" ? "tag warn" : "tag bad"}>
           {t(each, { count: group[each] })}

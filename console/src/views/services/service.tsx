@@ -56,7 +56,7 @@ function Page({ serviceKey }: { serviceKey: ServiceKey }) {
 /** `count` is null if the service does not exist. */
 function Tags({ serviceKey: key, count, servingCount }: { serviceKey: ServiceKey; count: number | null; servingCount: number }) {
   const found = useData((signal) => api.get(ATTENTION, { name: key.serviceName }, signal), [servingCount], { refreshSeconds: DETAIL_SECONDS });
-  const own = found.data?.services.find((each) => each.namespaceId === key.namespaceId && each.groupName === key.groupName);
+  const own = [...(found.data?.services ?? []), ...(found.data?.smallLosses ?? [])].find((each) => each.namespaceId === key.namespaceId && each.groupName === key.groupName);
   return (
     <>
       <ConditionTag state={own?.state} />

@@ -14,6 +14,7 @@ from nacos_core.cli.changes.rows import (
     describe_clients,
     describe_item,
     describe_people,
+    describe_returned,
 )
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, combine, flag, option
@@ -92,8 +93,8 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         "who": describe_people(change),
         "why": " ".join(change.message.split()),
         "comment" if change.rollout_id is None else "rollout": change.reason,
-        "evidence": found.evidence,
-        "clients": describe_clients(change.clients),
+        "evidence" if change.is_open else "past evidence": found.evidence,
+        "clients": describe_clients(change.clients) or describe_returned(found.returned),
     }
     if change.state in PENDING:
         shown = client.changes.review(f"request-{change.request_id}", reveal=reveal)

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.cli.changes.following import and_more
 from nacos_core.client.administration.notes import describe_state, format_time
+from nacos_core.results.changes import ReturnedClients
 
 if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeClients, ChangedItem, ChangeRow
@@ -68,6 +69,19 @@ def _list_keys(item: ChangedItem) -> str:
         return ""
     named = item.keys[:_KEYS_COUNT_MAX]
     return f": {', '.join(named)}" + (f" and {item.keys_count - len(named)} more" * (item.keys_count > len(named)))
+
+
+def describe_returned(clients: ReturnedClients | None) -> str:
+    """Return who has the old content again, after a rollout without effect."""
+    if clients is None:
+        return ""
+    count, silent_count = clients.count, clients.silent_member_count
+    first = f"{count - clients.lacking_count} of {count} have the old content again" if count else "no listeners"
+    rest = (
+        clients.lacking and f"without it: {', '.join(clients.lacking)}",
+        silent_count and f"members without an answer: {silent_count}",
+    )
+    return "; ".join([first, *(each for each in rest if each)])
 
 
 def describe_clients(clients: ChangeClients | None) -> str:

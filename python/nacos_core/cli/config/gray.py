@@ -29,7 +29,17 @@ def list_releases(out: Printer, client: BlockingClient, data_id: str, group: str
     found = list(client.gray.list(data_id, group=group))
     out.result([out.merge(each.release, each.version, formalChange=each.formal_change) for each in found])
     pairs = ((each.release, each.version) for each in found)
-    rows = [(it.name, it.kind, it.rule, it.priority, version.md5, format_time(it.time)) for it, version in pairs]
+    rows = [
+        (
+            it.name,
+            it.kind,
+            it.rule if it.step_percent is None else f"step {it.step_percent} %",
+            it.priority,
+            version.md5,
+            format_time(it.time),
+        )
+        for it, version in pairs
+    ]
     out.table(("RELEASE", "KIND", "RULE", "PRIORITY", "MD5", "WHEN"), rows)
     for each in found:
         if each.formal_change and not out.is_json:

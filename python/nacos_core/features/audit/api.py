@@ -37,7 +37,7 @@ class AuditSearch(Parameters):
     page_size: int = PAGE_SIZE
     user: str = text("username", "Part of the user name.", strip=True)
     action: str = text("action", "Part of the action, such as `config.publish`.", strip=True)
-    object: str = text("object", "Part of the object, such as `dev:G:config/a`.", strip=True)
+    object: str = text("object", "Part of the object, such as `dev:G:config/a`, or the id of a change.", strip=True)
 
 
 @endpoint(GET("/nacos/v3/auth/audit/list"), access="reader", response=AuditPage)

@@ -29,6 +29,8 @@ class AuditEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     after: str | None = None
     unconfirmed: bool = False
     """The server stopped waiting for the outcome, so the change may be missing."""
+    change_id: str = msgspec.field(default="", name="changeId")
+    """The id of its change in the list of changes; empty if it belongs to none."""
 
 
 class AuditQuery(msgspec.Struct, frozen=True):
@@ -53,7 +55,7 @@ class AuditQuery(msgspec.Struct, frozen=True):
             entry.id < self.before_id
             and self.user in entry.user
             and self.action in entry.action
-            and self.object in entry.object
+            and (self.object in entry.object or self.object == entry.change_id)
         )
 
 

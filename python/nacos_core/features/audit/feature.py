@@ -1,6 +1,6 @@
 """The audit log."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -10,6 +10,7 @@ from nacos_core.features.audit import api
 from nacos_core.features.audit.attempts import WINDOW_SECONDS
 from nacos_core.features.audit.recorder import Recorder
 from nacos_core.features.audit.tasks import AttemptLog, AuditLog
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Complete, Result
 from nacos_core.replication.state_machine import StateMachine
@@ -57,12 +58,22 @@ def _abandon(context: Context) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     if host.settings.auth:
-        recorder = host.context.own(Recorder)
-        yield Step("audit", partial(_watch, recorder), passes_batch=partial(_watch_batch, recorder, host.context.state))
+        given = host.context.own(Recorder), host.context.state
+        yield Step("audit", partial(_watch, *given), passes_batch=partial(_watch_batch, *given))
 
 
-def _watch(recorder: Recorder, write: Write) -> bool:
-    write.complete = _add_record(recorder, write.request, write.command, write.complete)
+def _watch(recorder: Recorder, state: StateMachine, write: Write) -> bool:
+    """Note the change of a write in the moment in which its own entry is applied."""
+    changes, observe_too, complete = [""], write.on_applied, write.complete
+
+    def observe() -> None:
+        changes.append((state[ChangeStore].find_latest() or ("",))[0])
+        if observe_too is not None:
+            observe_too()
+
+    write.complete = _add_record(recorder, write.request, write.command, complete, changes)
+    if write.complete is not complete:
+        write.on_applied = observe
     return True
 
 
@@ -73,13 +84,15 @@ def _watch_batch(recorder: Recorder, state: StateMachine, batch: PlainWrites) ->
     return True
 
 
-def _add_record(recorder: Recorder, request: Request | None, command: Command, complete: Complete) -> Complete:
-    """Return a callback that also records the write of an authenticated user."""
+def _add_record(
+    recorder: Recorder, request: Request | None, command: Command, complete: Complete, changes: Sequence[str] = ("",)
+) -> Complete:
+    """Return a callback that also records the write of an authenticated user. By then, its change ends ``changes``."""
     if request is None or request.user is None or (record := recorder.watch(request, command)) is None:
         return complete
 
     def finish(result: Result) -> None:
-        record(result)
+        record(result, changes[-1])
         complete(result)
 
     return finish

@@ -1,11 +1,12 @@
 """Makes entries of the audit log from requests and their commands."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.audit.attempts import TEXT_CHARACTERS_MAX, AttemptLimits
 from nacos_core.features.audit.entries import AuditEntry
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.replication.commands import Command
 from nacos_core.system.clock import WallClock
@@ -14,6 +15,9 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrpcRequest, HttpRequest
     from nacos_core.replication.proposals import Result
     from nacos_core.replication.state_machine import StateMachine
+
+_SEARCHED_EVENTS_COUNT_MAX: Final = 10_000
+"""Ids jump with an era, so a search for an event needs an end."""
 
 
 class Entries(Protocol):
@@ -48,13 +52,14 @@ class Recorder:
         self._attempts, self._limits = attempts or entries, AttemptLimits()
         self._state = state
         self._wall_clock = wall_clock
+        self._published_id = 0
         self.unchanged_count = 0
         """Publications that were not recorded, because they changed nothing."""
 
-    def watch(self, request: HttpRequest | GrpcRequest, command: Command) -> Callable[[Result], None] | None:
-        """Return a function that records the command, to be called with its result. None: it is not recorded."""
+    def watch(self, request: HttpRequest | GrpcRequest, command: Command) -> Callable[[Result, str], None] | None:
+        """Return a function that records the command, given its result and any id of its change; or None."""
         outer, command = command, command.unwrap()
-        described = command.describe()
+        described = command.describe_in(self._state)
         if described is None:
             return None
         now_ms = self._wall_clock()
@@ -63,25 +68,46 @@ class Recorder:
         old = configs.get(*command.key) if isinstance(command, PublishConfig) and also is None else None
         last_id = configs.last_event_id
 
-        def record(result: Result) -> None:
+        def record(result: Result, change: str) -> None:
             if old is not None and result == old.md5 and not self._has_event_after(old, last_id):
                 self.unchanged_count += 1
                 return
             is_unconfirmed = isinstance(result, OutcomeUnknown)
-            if is_unconfirmed or not isinstance(result, NacosCoreError):
-                after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
-                self.note(
-                    request,
-                    command.shown_tag or str(command.__struct_config__.tag),
-                    *described,
-                    before,
-                    after,
-                    is_unconfirmed,
-                )
-                if also is not None:
-                    self.note(request, str(outer.__struct_config__.tag), *also, is_unconfirmed=is_unconfirmed)
+            if isinstance(result, NacosCoreError) and not is_unconfirmed:
+                return
+            if not change and isinstance(command, PublishConfig):
+                change = self._find_publication(command, result, last_id)
+            after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
+            action, (object, detail) = command.shown_tag or str(command.__struct_config__.tag), described
+            if result is None and not detail:  # an item of a larger change, which has the reason
+                detail = self._explain(change)
+            self.note(request, action, object, detail, change, digests=(before, after), is_unconfirmed=is_unconfirmed)
+            if also is not None:
+                self.note(request, str(outer.__struct_config__.tag), *also, change, is_unconfirmed=is_unconfirmed)
 
         return record
+
+    def _find_publication(self, command: PublishConfig, md5: Result, after_id: int) -> str:
+        """Return the change of a publication in a batch. The results of a batch come in the order of its events."""
+        configs, first_id = self._state.hub.configs, max(after_id, self._published_id) + 1
+        for id in range(first_id, min(configs.last_event_id + 1, first_id + _SEARCHED_EVENTS_COUNT_MAX)):
+            event = configs.history_event(id)
+            is_own = event is not None and (event.namespace, event.group, event.data_id) == command.key
+            if (
+                event
+                and is_own
+                and (event.source_user, (event.updated or event.config).md5) == (command.source_user, md5)
+            ):
+                self._published_id = id
+                return f"change-{id}"
+        return ""
+
+    def _explain(self, change: str) -> str:
+        """Return the reason of a change, and the change that it takes back."""
+        store = self._state[ChangeStore]
+        if (record := store.find(change)) is None:
+            return ""
+        return ": ".join(filter(None, (record.undoes and f"takes back {store.find_id(record.undoes)}", record.message)))
 
     def _has_event_after(self, config: ConfigView, id: int) -> bool:
         latest = self._state.hub.configs.history(config.namespace, config.group, config.data_id, 0, 1)[1]
@@ -93,12 +119,18 @@ class Recorder:
         action: str,
         object: str,
         detail: str = "",
-        before: str | None = None,
-        after: str | None = None,
+        change: str = "",
+        *,
+        digests: tuple[str | None, str | None] = (None, None),
         is_unconfirmed: bool = False,
     ) -> None:
-        """Record an operation of the user of a request. Without a request it has no user and no address."""
-        number = self._entries.next_id()
+        """Record an operation of the user of a request. Without a request it has no user and no address.
+
+        ``change`` is any id of its change. The object may be such an id too, as ``request-3`` is.
+        """
+        number, store = self._entries.next_id(), self._state[ChangeStore]
+        if (record := store.find(object)) is not None:
+            change = object = record.id
         user, address, reported = (request.user, request.remote_ip, request.client_ip) if request else ("", "", "")
         forwarded_for = "" if reported == address else reported
         # The thread that writes the entry adds the time: applications publish often.
@@ -112,9 +144,10 @@ class Recorder:
                 object=object,
                 detail=detail,
                 forwarded_for=forwarded_for,
-                before=before,
-                after=after,
+                before=digests[0],
+                after=digests[1],
                 unconfirmed=is_unconfirmed,
+                change_id=change and store.find_id(change),
             )
         )
 

@@ -269,6 +269,11 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         )
         return f"namespace {', '.join(self.namespaces()[:10])}", detail
 
+    def describe_in(self, state: StateMachine) -> tuple[str, str]:
+        undone = self.undone_id and f", takes back {state[ChangeStore].find_id(self.undone_id)}"
+        detail = f"{len(self.changes) + len(self.values)} changed{undone}: {self.message}".removesuffix(": ")
+        return self.describe()[0], detail
+
 
 class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
     """An apply that also changes named values, and fills in all templates that refer to them (reference/values.md)."""
@@ -321,14 +326,19 @@ def rebase_apply(state: StateMachine, command: ApplyChanges) -> ApplyChanges:
     return replace(command, changes=changes, values=values)
 
 
-def describe_items(command: ApplyChanges, number: object, *, is_rollout: bool) -> Iterator[tuple[str, str, str]]:
-    """Yield action, object and details for the audit log: of its values, and for a rollout also of its edits."""
-    detail = f"{'rollout' if is_rollout else 'apply'} {number}: {command.message}".removesuffix(": ")
+def name_apply(number: object, *, is_rollout: bool) -> str:
+    """Return an id of the change of an apply, from its outcome."""
+    return f"{'rollout' if is_rollout else 'apply'}-{number}"
+
+
+def describe_items(command: ApplyChanges, number: object, *, is_rollout: bool) -> Iterator[tuple[str, str, str, str]]:
+    """Yield action, object, details and change for the audit log: of its values, and for a rollout of its edits."""
+    rest = command.message, name_apply(number, is_rollout=is_rollout)
     for each in command.values:
         action = "rollout.item" if is_rollout else "value.remove" if each.text is None else "value.set"
-        yield action, f"{each.namespace}:*:value/{each.name}", detail
+        yield action, f"{each.namespace}:*:value/{each.name}", *rest
     if is_rollout:
-        yield from (("rollout.item", each.describe()[0], detail) for each in command.edits())
+        yield from (("rollout.item", each.describe()[0], *rest) for each in command.edits())
 
 
 def find_filler(command: Command, state: StateMachine) -> Filler:

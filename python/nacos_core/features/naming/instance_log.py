@@ -195,6 +195,10 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
     def describe(self) -> tuple[str, str]:
         return "{}:{}:naming/{}".format(*self.service), f"takes back instance-{self.undoes}: {self.message}"
 
+    def describe_in(self, state: StateMachine) -> tuple[str, str]:
+        undone_id = state[ChangeStore].find_id(f"instance-{self.undoes}")
+        return self.describe()[0], f"takes back {undone_id}: {self.message}".removesuffix(": ")
+
 
 def _find_targets(
     naming: Naming, service: Key, change: ChangeMetadata | DeregisterPersistent

@@ -3,6 +3,8 @@
 from typing import Final
 from urllib.parse import urlsplit
 
+from msgspec.structs import replace
+
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import InvalidParameter
@@ -17,7 +19,7 @@ from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
 from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_flag, optional_text, text
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, flag, optional_flag, optional_text, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
 from nacos_core.system.outbound import NotReached, resolve
@@ -76,15 +78,21 @@ async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     return AddedWebhook(params.name, secret)
 
 
-@endpoint(PUT(_PATH), access="administrator", response=bool, statuses=(404,))
-async def change_webhook(call: Call, params: DescribedWebhook) -> bool:
+class ChangedWebhook(DescribedWebhook):
+    replaces_secret: bool = flag("newSecret", "Replace the signing secret, and return the new one instead of true.")
+
+
+@endpoint(PUT(_PATH), access="administrator", response=bool | AddedWebhook, statuses=(404,))
+async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebhook:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
+    if params.replaces_secret:
+        target = replace(target, secret=call.context.own(rules.Secrets).make())
     webhooks = call.context.state[Webhooks]
     differences = params.name in webhooks.with_differences if params.differences is None else params.differences
     groups = webhooks.groups.get(params.name, ()) if params.groups is None else rules.read_groups(params.groups)
-    await call.context.writes.apply(ChangeTarget(target, groups, differences), call.request)
-    return True
+    await call.context.writes.apply(ChangeTarget(target, groups, differences, params.replaces_secret), call.request)
+    return AddedWebhook(target.name, target.secret) if params.replaces_secret else True
 
 
 @endpoint(DELETE(_PATH), access="administrator", response=bool)

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import DIFFERENCES_VERSION
+from nacos_core.domain.releases import DIFFERENCES_VERSION, NEW_SECRET_VERSION
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
@@ -54,18 +54,22 @@ class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
 
 
 class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
-    """Change a target, but not its secret. Its waiting events stay."""
+    """Change a target. Its waiting events stay."""
 
     need = "reserve"
+
+    replaces_secret: bool = False
+
+    def needed_version(self) -> int:
+        return NEW_SECRET_VERSION if self.replaces_secret else super().needed_version()
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         old = state[Webhooks].targets.get(self.target.name)
         if old is None:
             raise CommandRefused(f"there is no webhook {self.target.name}")
         state[Webhooks].set_options(self.target.name, self.groups, gets_differences=self.gets_differences)
-        state[Webhooks].replace(
-            msgspec.structs.replace(self.target, secret=old.secret), state.hub.configs.last_event_id
-        )
+        target = self.target if self.replaces_secret else msgspec.structs.replace(self.target, secret=old.secret)
+        state[Webhooks].replace(target, state.hub.configs.last_event_id)
         return None
 
 

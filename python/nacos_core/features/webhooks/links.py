@@ -6,6 +6,7 @@ from urllib.parse import urlencode, urlsplit
 
 from nacos_core import limits
 from nacos_core.common.names import Key
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.values.filling import parse
 from nacos_core.features.values.state import Values, reference_of
@@ -35,25 +36,29 @@ def _find_page(state: StateMachine, event: Event) -> str:
     details, namespace = event.details, event.namespace
     match event.type.partition(".")[0], details:
         case "config", {"historyId": id}:
-            return f"change?id=event-{id}"
+            return _link_change(state, f"event-{id}")
         case "client", {"groupName": str(group), "dataId": str(name)}:
             versions = _list_versions(state, (namespace, group, name), str(details.get("grayName", "")))
             if latest := max(
                 (each for each in versions if each[0] <= event.time_ms), key=lambda it: it[0], default=None
             ):
-                return f"change?id={latest[1]}"
+                return _link_change(state, latest[1])
             return "changes?" + urlencode({"namespace": namespace, "name": name})
         case "value", {"applyId": id}:
-            return f"change?id=apply-{id}"
+            return _link_change(state, f"apply-{id}")
         case "review", {"id": id, "state": stage}:
-            return f"change?id=request-{id}" if stage == "applied" else f"review?id={id}"
+            return _link_change(state, f"request-{id}") if stage == "applied" else f"review?id={id}"
         case "rollout", {"id": id}:
-            return f"change?id=rollout-{id}"
+            return _link_change(state, f"rollout-{id}")
         case "service", {"groupName": group, "serviceName": name}:
             return "service?" + urlencode({"namespace": namespace, "group": group, "name": name})
         case "cluster", _:
             return "cluster"
     return "changes?" + urlencode({"namespace": namespace or "*"})
+
+
+def _link_change(state: StateMachine, name: str) -> str:
+    return f"change?id={state[ChangeStore].find_id(name)}"
 
 
 def _list_versions(state: StateMachine, key: Key, release: str) -> Iterator[tuple[int, str]]:

@@ -180,7 +180,9 @@ def test_change_of_a_value_with_a_protected_user_needs_a_review(team):
     assert (colleague.approve(id).status, served(admin)) == (403, "key: old-key-text\n")
     done(team.bob.approve(id))
     assert served(admin) == "key: new-key-text\n"
-    assert ("bob", "public:*:value/key", f"request {id} of owner") in team.audited("value.set")
+    assert ("bob", "public:*:value/key", "requested by owner") in [
+        (*it[:2], it[2].partition(":")[0]) for it in team.audited("value.set")
+    ]
 
 
 def test_request_is_stale_once_the_value_has_another_user(team):

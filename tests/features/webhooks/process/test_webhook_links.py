@@ -26,8 +26,8 @@ def test_rejected_value_links_to_the_change_of_the_value(tmp_path: Path) -> None
         user.do("POST", "/nacos/v3/client/cs/config/report", **KEY, md5=md5, outcome="rejected", reason="no number")
         links = sorted((each.json["type"], each.json["data"]["url"]) for each in receiver.wait(4))
     assert links == [
-        ("client.rejected", f"{SITE}/registry/ui/change?id=apply-2"),
-        ("config.changed", f"{SITE}/registry/ui/change?id=event-2"),
-        ("value.changed", f"{SITE}/registry/ui/change?id=apply-1"),
-        ("value.changed", f"{SITE}/registry/ui/change?id=apply-2"),
+        ("client.rejected", f"{SITE}/registry/ui/change?id=change-3"),
+        ("config.changed", f"{SITE}/registry/ui/change?id=change-2"),
+        ("value.changed", f"{SITE}/registry/ui/change?id=change-1"),
+        ("value.changed", f"{SITE}/registry/ui/change?id=change-3"),
     ]

@@ -5,12 +5,13 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, List, apply
+from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts, Permission
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
-from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
 from nacos_core.server.responses import Page, Reply, RestResult
 
 
@@ -110,18 +111,24 @@ class OnePermission(Parameters):
     )
 
 
+class NewPermission(OnePermission):
+    creates_role: bool = flag("createRole", "Create the role with this permission. It must not exist yet.")
+
+
 @endpoint(
     POST("/nacos/v1/auth/permissions", audience=CONSOLE),
     POST("/nacos/v3/auth/permission"),
     access="administrator",
     response=str,
 )
-async def grant_permission(call: Call, asked: OnePermission) -> RestResult[str]:
+async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     """Grant a permission to a role."""
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
+    if asked.creates_role and (is_of_group or call.context.state[Accounts].has_role(asked.role)):
+        raise AccountRefused(f"the role '{asked.role}' exists already")
     command = call.context.own(AccountService).build_grant_permission(
-        asked.role, asked.resource, asked.action, creates_role=is_of_group
+        asked.role, asked.resource, asked.action, creates_role=is_of_group or asked.creates_role
     )
     return await apply(call, command, "add permission ok!")
 

@@ -143,10 +143,10 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         """The comment of its reviewer, if it is held."""
         return self.comment.removeprefix(_HELD).removeprefix("; ")
 
-    @property
-    def origin(self) -> str:
-        """The end of the messages of its changes, once it is approved."""
-        return f" (request {self.id}, {f'approved by {self.reviewer}' if self.reviewer else 'scheduled'})"
+    def describe_origin(self, change_id: str = "") -> str:
+        """Return the end of the messages of its changes, once it is approved. Up to 0.7.0, it has its own number."""
+        name = change_id or f"request {self.id}"
+        return f" ({name}, {f'approved by {self.reviewer}' if self.reviewer else 'scheduled'})"
 
     @property
     def due_ms(self) -> int:
@@ -161,17 +161,17 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         """Return the keys that it changes in a configuration; None if it does not name them."""
         return next((each for each in self.keyed if each.key == key), None)
 
-    def describe_edits(self) -> Iterator[tuple[str, str, str]]:
-        """Yield action, object and details of its changes for the audit log."""
-        detail = f"request {self.id} of {self.author}"
+    def describe_edits(self) -> Iterator[tuple[str, str, str, str]]:
+        """Yield action, object, details and change of its edits for the audit log."""
+        rest = f"requested by {self.author}: {self.message}".removesuffix(": "), self.name
         for each in self.edits:
             if each.resource_kind:
-                yield each.action, f"{each.resource_kind} {each.key[0]}/{each.key[2]}", detail
+                yield each.action, f"{each.resource_kind} {each.key[0]}/{each.key[2]}", *rest
             elif each.is_of_value:
-                yield each.action, f"{each.key[0]}:*:value/{each.key[2]}", detail
+                yield each.action, f"{each.key[0]}:*:value/{each.key[2]}", *rest
             else:
                 action = each.action if "." in each.action else f"config.{each.action}"
-                yield action, "{}:{}:config/{}".format(*each.key), detail
+                yield action, "{}:{}:config/{}".format(*each.key), *rest
 
 
 class SavedReviews(msgspec.Struct):

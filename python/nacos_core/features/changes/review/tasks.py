@@ -49,10 +49,10 @@ async def run_schedule(context: Context, writes: Proposer, is_leader: Callable[[
             else:
                 if stage and context.auditor is not None:
                     detail = stage if stage != "open" else (reviews.get(request.id) or request).comment
-                    context.auditor.note(None, "review.due", f"request {request.id}", str(detail))
+                    context.auditor.note(None, "review.due", request.name, str(detail))
                     if stage == "applied":
-                        for action, object, detail in request.describe_edits():
-                            context.auditor.note(None, action, object, detail)
+                        for entry in request.describe_edits():
+                            context.auditor.note(None, *entry)
         with trio.move_on_after(min(seconds, CLOCK_CHECK_SECONDS) if seconds > 0 else DUE_RETRY_SECONDS):
             await changed.wait()
 

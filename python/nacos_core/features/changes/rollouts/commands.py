@@ -277,7 +277,7 @@ class _ByPerson(_OfRollout, frozen=True):
     user: str | None
 
     def describe(self) -> tuple[str, str]:
-        return name_of(self.key), f"rollout {self.id}" if self.id else ""
+        return name_of(self.key), ""
 
 
 class PauseRollout(_ByPerson, frozen=True, tag="rollout.pause"):
@@ -473,10 +473,11 @@ def _end(
 ) -> Rollout:
     """Remove the releases unless they belong to somebody else by now, and announce the end."""
     configs, is_set = state.hub.configs, rollout.id in state[Rollouts].staged
+    message = f"rollout {state[ChangeStore].name_in_messages(rollout.name) or rollout.id} {ENDINGS[ending]}"
     for key in state[Rollouts].find_keys(rollout):
         is_unchanged = digest_release(find_release(configs, key, RELEASE)) == rollout.release_digest
         if is_step(configs, key, RELEASE) if is_set else is_unchanged:
-            RemoveGray(*key, RELEASE, message=f"rollout {rollout.id} {ENDINGS[ending]}").apply(state, index, now_ms)
+            RemoveGray(*key, RELEASE, message=message).apply(state, index, now_ms)
     ended = replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
     ended = replace(ended, exceptions=(), cohorts=(), tried_values=_find_tried_values(state, ended))
     _announce(state, "rollout.ended", now_ms, ended, ENDINGS[ending])

@@ -138,6 +138,11 @@ class Rollout(_ReleasedRollout, frozen=True):
         return f"rollout-{self.id}"
 
     @property
+    def percent(self) -> int:
+        """The share of its present step; 0 before the first."""
+        return self.steps[self.step - 1] if self.step else 0
+
+    @property
     def state(self) -> State:
         """The state of its change."""
         return "done" if self.phase == "finished" else self.phase

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import ONE_ID_VERSION
 from nacos_core.features.changes.store.reasons import StoredReason
 from nacos_core.features.changes.store.records import ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.old_data import limited_records
@@ -100,7 +101,13 @@ class ChangeStore:
 
     def find_id(self, name: str) -> str:
         """Return the id that people see for a name such as ``request-3``."""
-        return name if (record := self.find(name)) is None else record.id
+        if (record := self.find(name)) is not None:
+            return record.id
+        return f"change-{event_id}" if (event_id := read_event_id(name)) else name
+
+    def name_in_messages(self, name: str) -> str:
+        """Return the id of a change for a message in the history; empty while such messages have older numbers."""
+        return self.find_id(name) if self._versions.used >= ONE_ID_VERSION else ""
 
     def find_latest(self) -> tuple[str, State] | None:
         """Return id and state of the change to which the entry that has just ended belongs; None if it has none."""

@@ -308,7 +308,7 @@ async def write_apply(
     if isinstance(result, NacosCoreError):
         namespaces = command.namespaces()
         raise hide_usage(config_reader(context, request), namespaces[0] if len(namespaces) == 1 else ANY, result)
-    await context.background.for_each(filter(None, notes), lambda note: note(None))
+    await context.background.for_each(filter(None, notes), lambda note: note(None, f"apply-{result}"))
     for each in describe_items(command, result, is_rollout=plan is not None):
         call.note(*each)
     assert isinstance(result, int), "the outcome is a number"

@@ -15,7 +15,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
 from nacos_core.features.changes.store.state import ChangeStore
-from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, describe_items
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, describe_items, name_apply
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
@@ -221,10 +221,10 @@ class _Change:
             raise result
         assert isinstance(command, ApplyChanges), "a write for later ends with an error"
         if note is not None:
-            note(None)
+            note(None, f"apply-{result}")
         for each in describe_items(command, result, is_rollout=plan is not None):
             self._call.note(*each)
-        answer.change_id = context.state[ChangeStore].find_id(f"{'apply' if plan is None else 'rollout'}-{result}")
+        answer.change_id = context.state[ChangeStore].find_id(name_apply(result, is_rollout=plan is not None))
         answer.state = "done" if plan is None else "running"
 
 

@@ -34,7 +34,8 @@ async def list_troubled_services(call: Call, asked: FindTroubled) -> Attention:
     keys, sizes = now.list_troubled(), call.context.own(ListSizes)
     services = [_describe(call, now, key) for key in keys[:SHOWN_COUNT_MAX]]
     large = [LargeList(*key, describe_list(key, fits=fits).text) for key, fits in sizes.fits.items() if is_wanted(key)]
-    return Attention(services, len(keys), now.missing_members, large[:SHOWN_COUNT_MAX])
+    small = [_describe(call, now, key) for key in now.list_small_losses()[:SHOWN_COUNT_MAX]]
+    return Attention(services, len(keys), now.missing_members, large[:SHOWN_COUNT_MAX], small)
 
 
 @endpoint(DELETE(*_PATHS), access="permission", response=str, statuses=(404,))
@@ -42,7 +43,7 @@ async def dismiss_service(call: Call, asked: OneService) -> Deferred:
     """Accept a service in trouble as it is, for example because it is retired. Its next failure counts again."""
     key = asked.service
     now = await assess_services(call.context, lambda each: each == key)
-    if not now.list_troubled():
+    if not (now.list_troubled() or now.list_small_losses()):
         raise RequestError(404, NOT_FOUND, f"no service {grouped(key)} is in trouble in namespace {key[0]}")
     until_ms = max(call.context.wall_clock(), now.facts[key].last_event_ms)
     return call.propose(DismissService(key, until_ms), lambda _: "ok")

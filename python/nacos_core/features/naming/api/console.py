@@ -29,7 +29,7 @@ class ServiceOverview(msgspec.Struct, rename="camel"):
     """`true`: so few instances are healthy that the protection threshold is reached."""
     state: State = "well"
     lost_count: int = 0
-    """If it is in trouble: instances that have failed and were not replaced."""
+    """Instances that have failed and were not replaced."""
 
 
 class ServicesOverview(msgspec.Struct, rename="camel"):
@@ -73,6 +73,6 @@ async def list_services_by_trouble(call: Call, asked: ServiceFilters) -> Service
     page = msgspec.json.decode(search.to_json(), type=ServicesOverview)
     page.missing_members = now.missing_members
     for each in page.service_list:
-        if (condition := now.found.get((asked.namespace, each.group_name, each.name))) and condition.state != "well":
+        if condition := now.found.get((asked.namespace, each.group_name, each.name)):
             each.state, each.lost_count = condition.state, condition.lost_count
     return page

@@ -50,6 +50,11 @@ class Assessment:
         newest = sorted(self.found, key=lambda key: -self.found[key].departed_ms)
         return [key for state in conditions.TROUBLES for key in newest if self.found[key].state == state]
 
+    def list_small_losses(self) -> list[Key]:
+        """Return the services that lack too few instances for a trouble, the newest loss first."""
+        found = [key for key, each in self.found.items() if each.state == "well" and each.lost_count]
+        return sorted(found, key=lambda key: -self.found[key].departed_ms)
+
     async def collect(self, is_wanted: Callable[[Key], bool]) -> None:
         """Ask the members, and fill ``found``."""
         context, facts, now_ms = self._context, self.facts, self._context.wall_clock()

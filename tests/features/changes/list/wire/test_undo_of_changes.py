@@ -52,8 +52,9 @@ def test_import_is_taken_back_and_then_made_again(team):
     row = find_change(ann, "apply")
     assert (row["user"], row["message"], row["undoesId"]) == ("bob", "wrong archive", find_id(ann, "bulk-1"))
     assert (find_change(ann, "import")["undoneById"], find_obstacle(ann, "bulk-1")) == (row["changeId"], "undone")
-    assert team.audited("config.undo") == [("bob", "namespace prod", "2 changed, takes back bulk-1: wrong archive")]
-    assert [each[:2] for each in team.audited("config.remove")] == [("bob", "prod:G:config/b")]
+    reason = f"takes back {row['undoesId']}: wrong archive"
+    assert team.audited("config.undo") == [("bob", "namespace prod", f"2 changed, {reason}")]
+    assert team.audited("config.remove") == [("bob", "prod:G:config/b", reason)]
     done(undo(ann, "apply-1"))
     assert (read_both(ann), find_change(ann, "import")["undoneById"]) == (tuple(NEW.values()), None)
 

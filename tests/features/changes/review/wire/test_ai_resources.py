@@ -132,7 +132,7 @@ def test_request_for_a_prompt_is_shown_rejected_outdated_and_approved(team: Team
     assert "--request" in team.ann.ask("PUT", REQUEST, id=id, renew="true").text
     assert id_of(prompt.add("3.0.0", "newer", review="open", reviewId=id)) == id
     assert (team.bob.approve(id, 2).status, served()) == (200, "newer\n")
-    assert team.audited("ai.change")[-1] == ("bob", f"prompt prod/{name}", f"request {id} of ann")
+    assert team.audited("ai.change")[-1] == ("bob", f"prompt prod/{name}", "requested by ann: " + OPEN["changeMessage"])
 
 
 def test_difference_has_the_texts_that_clients_would_newly_get(team: Team) -> None:

@@ -159,9 +159,9 @@ def test_second_person_approves_the_difference(server: Server, team: Team) -> No
     last = team.bob.do("GET", "/nacos/v3/admin/cs/history/list", **KEY, pageNo=1, pageSize=1, withMessages="true")[
         "pageItems"
     ][0]
-    assert (last["srcUser"], last["changeMessage"]) == ("ann", "more threads (request 1, approved by bob)")
-    assert team.audited("review.") == [("ann", "request 1", "open: more threads"), ("bob", "request 1", "revision 1")]
-    assert team.audited("config.publish")[-1] == ("bob", "prod:G:config/a.yaml", "request 1 of ann")
+    assert (last["srcUser"], last["changeMessage"]) == ("ann", "more threads (change-2, approved by bob)")
+    assert team.audited("review.") == [("ann", "change-2", "open: more threads"), ("bob", "change-2", "revision 1")]
+    assert team.audited("config.publish")[-1] == ("bob", "prod:G:config/a.yaml", "requested by ann: more threads")
     reviews = [(each.type, each.details["state"]) for each in events if each.type.startswith("review")]
     assert reviews == [("review.requested", "open"), ("review.decided", "applied")]
 
@@ -320,7 +320,7 @@ def test_secrets_are_hidden_until_revealed(team: Team) -> None:
         assert ("-one" in shown, "(changed)" in shown, re.search("[0-9a-f]{32}", shown)) == (False, True, None)
     assert viewer.ask("GET", REQUEST, id=id, reveal="true").status == 403
     assert "+password: new-one" in team.bob.show(id, reveal="true")["changes"][0]["difference"]
-    assert team.audited("config.reveal") == [("bob", "prod:G:config/a.yaml", "request 1 of ann")]
+    assert team.audited("config.reveal") == [("bob", "prod:G:config/a.yaml", "requested by ann: more threads")]
 
 
 @pytest.mark.thorough
@@ -336,7 +336,7 @@ def test_scheduled_request_is_applied_at_its_time_unless_stale(server: Server, t
     server.advance(seconds=300)
     wait_until(lambda: team.bob.state(second) == "open")
     assert team.bob.show(second)["request"]["comment"] == "not applied: its base has changed"
-    assert team.audited("review.due")[0] == ("", "request 1", "applied")
+    assert team.audited("review.due")[0] == ("", "change-2", "applied")
 
 
 def test_change_of_a_scheduled_request_needs_a_new_approval(server: Server, team: Team) -> None:

@@ -185,7 +185,7 @@ def test_rights_audit_and_encrypted_content(accounts: Accounts) -> None:
         send(accounts, "POST", "cs/rollout/continue", writer, dataId="cipher-b")
     wait_until(lambda: "rollout.finished" in audit(accounts), PATIENCE_S, lambda: audit(accounts))
     assert all(f"rollout.{action}" in audit(accounts) for action in ("start", "waiting", "continue", "step"))
-    assert f"rollout 1 ({find()[0]['changeId']}), step 1 of 1" in audit(accounts)
+    assert "step 1 of 1" in audit(accounts)
     formal = send(accounts, "GET", "cs/config", dataId="cipher-b").json["data"]
     assert (formal["content"], formal["encryptedDataKey"]) == ("Yg==", "k2")
 

@@ -12,7 +12,7 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Denied
-from nacos_core.features.changes.list.api.clients import count_clients
+from nacos_core.features.changes.list.api.clients import count_clients, find_returned
 from nacos_core.features.changes.list.api.keys import name_keys
 from nacos_core.features.changes.list.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.list.api.undoing import Undoing, read_index
@@ -191,6 +191,7 @@ async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
     except Obstacle as error:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
     await count_clients(call, index, [(row, builder)])
+    details.returned = await find_returned(call, index, builder)
     if asked.has_keys:
         await name_keys(call, [(row, builder)])
     return details

@@ -1,17 +1,24 @@
 """Counts the clients that have a change, from the delivery of the configurations whose content it has caused."""
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
+from nacos_core.consensus.membership.client_topics import DELIVERIES, PlannedDelivery
 from nacos_core.features.changes.list.api.rows import RowBuilder
 from nacos_core.features.changes.list.index import Index
+from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.receivers import count_receivers
 from nacos_core.replication.commands import Command
-from nacos_core.results.changes import ChangeClients, ChangeRow
+from nacos_core.results.changes import ChangeClients, ChangeRow, ReturnedClients
 from nacos_core.server.authorization import may
 from nacos_core.server.call import Call
+
+_ASKED_COUNT_MAX: Final = 3
+"""Configurations whose listeners are named."""
+_NAMED_COUNT_MAX: Final = 10
 
 
 async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow, RowBuilder]]) -> None:
@@ -41,6 +48,38 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
     await context.background.run_steps(index.read_fillings())
     for row, builder in rows:
         await context.background.run_steps(count(row, builder))
+
+
+async def find_returned(call: Call, index: Index, builder: RowBuilder) -> ReturnedClients | None:
+    """Return who has the old content again, after a rollout that was aborted or taken back."""
+    context, record = call.context, builder.change.record
+    if record.state not in ("aborted", "taken-back"):
+        return None
+    keys: list[Key] = []
+
+    def add(key: Key) -> None:
+        cause = index.find(index.find_cause(key) or "")
+        is_as_before = cause is None or cause.record.order[0] <= record.number
+        if (
+            is_as_before
+            and not context.state[Rollouts].find_active(key)
+            and may(context, call.request, "r", "config", key)
+        ):
+            keys.append(key)
+
+    await context.background.run_steps(index.read_fillings())
+    own = (each.key for each in builder.items if each.type == "config")
+    await context.background.for_each(dict.fromkeys((*own, *builder.filled)), add)
+    if not keys:
+        return None
+    found, silent_count = await count_receivers("", context.cluster_query, context.background.for_each)
+    counts = {key: found[key] for key in keys if key in found}
+    addresses = set[str]()
+    for key in [key for key, each in counts.items() if each.behind_count][:_ASKED_COUNT_MAX]:
+        listeners = await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*key, "", ""))
+        addresses.update(each.client_ip for each in listeners.joined() if each.md5 != each.current_md5)
+    count, lacking_count = sum(it.count for it in counts.values()), sum(it.behind_count for it in counts.values())
+    return ReturnedClients(count, lacking_count, sorted(addresses)[:_NAMED_COUNT_MAX], silent_count)
 
 
 async def object_to_undo(call: Call, command: Command) -> list[Objection]:

@@ -166,7 +166,7 @@ def _add_rollout(row: ChangeRow, rollout: Rollout | None) -> None:
         return
     row.rollout_id = rollout.id
     if not rollout.ended_ms:
-        row.percent = rollout.steps[rollout.step - 1] if rollout.step else 0
+        row.percent = rollout.percent
 
 
 def _add_undos(row: ChangeRow, change: Change) -> None:

@@ -14,7 +14,7 @@ from nacos_core.features.changes.list.model import Change, Item
 from nacos_core.features.changes.list.undo import Obstacle, Undo
 from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.changes.store.state import ChangeStore
-from nacos_core.features.config.change_sets import ApplyChanges, describe_items
+from nacos_core.features.config.change_sets import ApplyChanges, describe_items, name_apply
 from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
@@ -135,11 +135,11 @@ class Undoing:
         (result,) = await context.writes.apply_all([command], request, 1, plan=plan, label=label, objections=objections)
         if isinstance(result, NacosCoreError):
             raise self._explain(result)
-        await context.background.for_each(filter(None, notes), lambda note: note(None))
+        await context.background.for_each(filter(None, notes), lambda note: note(None, f"apply-{result}"))
         if isinstance(command, ApplyChanges):
             for each in describe_items(command, result, is_rollout=plan is not None):
                 self._call.note(*each)
-            return f"{'apply' if plan is None else 'rollout'}-{result}"
+            return name_apply(result, is_rollout=plan is not None)
         if isinstance(command, ConfigEdit):
             is_recorded = context.state[ChangeStore].find(name) is not None
             return name if is_recorded else f"event-{context.hub.configs.history(*command.key, 0, 1)[1][0].id}"

@@ -205,7 +205,7 @@ class ReviewGate:
         saved = await context.writes.proposer("client").apply(saving)
         assert isinstance(saved, int), "refusals are raised"
         details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
-        context.note(request, "review.save", f"request {saved}", details)
+        context.note(request, "review.save", f"request-{saved}", details)
 
         warnings = [text for each in writes for text in each.warnings]
         return self._build_answer(saved, wish.stage, forecast.meetings, warnings)

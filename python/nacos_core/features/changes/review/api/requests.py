@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core.common.reasons import keep_reason
 from nacos_core.domain.config.rules import read_message
+from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
@@ -23,6 +24,7 @@ from nacos_core.features.changes.review.planned import settle
 from nacos_core.features.changes.review.state import PENDING, Request, Reviews
 from nacos_core.features.changes.review.used_values import show_values
 from nacos_core.features.changes.review.visibility import Viewer, find_own_edits
+from nacos_core.features.changes.rollouts.commands import StartChangeRollout, StartCheckedRollout, StartRollout
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
@@ -30,7 +32,7 @@ from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Result
-from nacos_core.results.reviews import ReviewRequest, ShownRequest, Stage
+from nacos_core.results.reviews import RequestedSteps, ReviewRequest, ShownRequest, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may
 from nacos_core.server.authorization import Action as Right
 from nacos_core.server.call import DEFERRED, Call, Deferred
@@ -101,8 +103,8 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
     if asked.reveal:
         if not _may_all(call, request, "r"):
             raise Denied(f"{REFUSED} Secrets are revealed only to users who may read these configurations.")
-        for _, object, detail in request.describe_edits():
-            call.note("config.reveal", object, detail)
+        for _, *entry in request.describe_edits():
+            call.note("config.reveal", *entry)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
     changes, values = [], call.context.state[Values]
     own = {
@@ -122,7 +124,17 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             continue
         if request.stage in PENDING:
             changes[-1].running_releases = releases
-    return ShownRequest(summary, changes, request.notes, why)
+    return ShownRequest(summary, changes, request.notes, why, _find_plan(call, request))
+
+
+def _find_plan(call: Call, request: Request) -> RequestedSteps | None:
+    commands = call.context.state[Reviews].decode(request) if request.notes else []
+    for each in commands:
+        if isinstance(each, StartRollout | StartChangeRollout):
+            checks = each.checks if isinstance(each, StartCheckedRollout | StartChangeRollout) else Checks()
+            targets = [checks.show(kind) for kind in checks.kinds]
+            return RequestedSteps(each.steps, each.pause_seconds, each.tolerance_percent, targets)
+    return None
 
 
 class Revision(Parameters):

@@ -29,6 +29,7 @@ from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, Refusal, encode, sum_growth
+from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -151,9 +152,9 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         return commands, edits
 
     def describe(self) -> tuple[str, str]:
-        time = None if self.at_ms is None else f"time {self.at_ms}"
+        time = None if self.at_ms is None else _describe_time(self.at_ms)
         named = ("draft" if self.is_draft else "open", "renewed" if self.renews else "", time, self.message)
-        return f"request {self.id}", ", ".join(filter(None, named))
+        return f"request-{self.id}", ", ".join(filter(None, named))
 
 
 class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
@@ -184,7 +185,7 @@ class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
         return outcome
 
     def describe(self) -> tuple[str, str]:
-        return f"request {self.change.id}", f"time {self.change.at_ms}"
+        return f"request-{self.change.id}", _describe_time(self.change.at_ms)
 
 
 def find_own(state: StateMachine, id: int, user: str) -> Request:
@@ -229,6 +230,10 @@ def _revise(
     else:
         publish_request(state, request, "review.requested", "waits for review", now_ms)
     return request.id
+
+
+def _describe_time(at_ms: int | None) -> str:
+    return f"time {timestamp(at_ms)}" if at_ms else "no time"
 
 
 COMMANDS: Final = (

@@ -22,6 +22,7 @@ from nacos_core.features.changes.review.conflicts import check_schedule
 from nacos_core.features.changes.review.edits import ReviewCommand
 from nacos_core.features.changes.review.planned import rebase
 from nacos_core.features.changes.review.state import PENDING, Request, Reviews
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Incomplete, NotApplied, Parts, RawOutcome, Refusal
 from nacos_core.results.reviews import Stage
@@ -43,7 +44,7 @@ class _Decision(ReviewCommand, frozen=True):
         return (REQUESTS,)
 
     def describe(self) -> tuple[str, str]:
-        return f"request {self.id}", f"revision {self.revision}" + (f": {self.comment}" if self.comment else "")
+        return f"request-{self.id}", f"revision {self.revision}" + (f": {self.comment}" if self.comment else "")
 
     def _decide(self, state: StateMachine, stage: Stage, now_ms: int, allowed: tuple[str, ...]) -> Request:
         request = find_request(state, self.id, allowed)
@@ -196,7 +197,7 @@ def _carry_out(state: StateMachine, request: Request, index: int, now_ms: int) -
         commands = [rebase(state, each) for each in commands]
     if refusal := find_refusal(state, commands):
         return refusal
-    origin = request.origin
+    origin = request.describe_origin(state[ChangeStore].name_in_messages(request.name))
     message = {"message": request.message[: max(0, MESSAGE_CHARACTERS_MAX - len(origin))] + origin}
     incomplete = None
     for each in commands:

@@ -186,11 +186,10 @@ async def _propose(host: Host, rollout: Rollout, command: Command) -> None:
 
 def _record(context: Context, action: str, rollout: Rollout) -> None:
     """Write a step, a wait or an end to the log of the node and to the audit log."""
-    record = context.state[ChangeStore].find(rollout.name)
-    text = f"rollout {rollout.id}{f' ({record.id})' if record else ''}, step {rollout.step} of {len(rollout.steps)}"
+    id, text = context.state[ChangeStore].find_id(rollout.name), f"step {rollout.step} of {len(rollout.steps)}"
     text += f" ({rollout.reason})" if rollout.reason else ""
     if action != "step":
         text += f", {context.state[Rollouts].summarize(rollout, context.log_clock())}"
-    _logger.info("%s: state=%s config=%s/%s/%s", text, rollout.phase, *rollout.key)
+    _logger.info("rollout %s, %s: state=%s config=%s/%s/%s", id, text, rollout.phase, *rollout.key)
     if context.auditor is not None and context.authenticator is not None:
-        context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
+        context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text, id)
