@@ -402,7 +402,7 @@ def test_nesting_and_aliases_take_linear_work(type, content):
     ],
 )
 @pytest.mark.thorough
-def test_content_that_takes_too_many_steps_is_hidden_whole(type, piece, monkeypatch):
+def test_content_that_takes_too_many_steps_is_hidden_whole(type, piece, monkeypatch, new_readings):
     monkeypatch.setattr(effort, "STEPS_COUNT_MAX", 20_000)
     assert hide(piece * 10, type, "a") != MASK
     assert within_steps(10 * effort.STEPS_COUNT_MAX, hide, piece * 4000, type, "a", ["known-1"]) == MASK

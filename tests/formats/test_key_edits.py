@@ -184,7 +184,7 @@ def test_keys_show_no_more_than_the_masked_content():
     assert content.find("password", reveals=True).value == "a\tb"
 
 
-def test_content_that_is_masked_as_a_whole_shows_no_names(monkeypatch):
+def test_content_that_is_masked_as_a_whole_shows_no_names(monkeypatch, new_readings):
     monkeypatch.setattr(effort, "STEPS_COUNT_MAX", 10)
     content = read("yaml", "private: 1")
     with pytest.raises(Uncertain, match="only with its secrets"):

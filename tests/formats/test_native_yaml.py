@@ -7,6 +7,7 @@ import pytest
 from nacos_core.formats import yaml_syntax
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.tree import Tolerance, spend_nothing
+from nacos_core.formats.yaml_builder import build
 from nacos_core.formats.yaml_reader import read_yaml
 from support.ordinary_site import make_yaml
 
@@ -56,7 +57,7 @@ def test_both_parsers_agree(count, monkeypatch):
     for _ in range(count):
         if (roots := read_natively(text := mutate(chance), monkeypatch)) is not None:
             accepted_count += 1
-            ported = read_yaml(text, Tolerance.NONE, spend_nothing)  # a budget always takes the port
+            ported = build(yaml_syntax.parse_like_spring, text, Tolerance.NONE, spend_nothing)
             assert list(map(describe, roots)) == list(map(describe, ported)), text
     assert accepted_count > count / 4
 

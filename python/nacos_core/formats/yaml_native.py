@@ -46,11 +46,16 @@ def parse(text: str, spend: Spend) -> Iterator[Any]:
     return chain.from_iterable(iter(take_batch, []))
 
 
-def may_read(text: str) -> bool:
-    """Return whether libyaml is present, and the text has nothing that SnakeYAML is known to read in another way."""
+def is_present() -> bool:
+    """Return whether PyYAML has libyaml."""
     import yaml
 
-    return yaml.__with_libyaml__ and not _DISPUTED.search(f"\n{text}")
+    return bool(yaml.__with_libyaml__)
+
+
+def may_read(text: str) -> bool:
+    """Return whether the text has nothing that SnakeYAML is known to read in another way."""
+    return not _DISPUTED.search(f"\n{text}")
 
 
 def is_disputed(node: Node, text: str) -> bool:

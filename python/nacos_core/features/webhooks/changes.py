@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.config.releases import STEP
 from nacos_core.features.webhooks.events import ConfigEvent
-from nacos_core.formats.masking.hiding import Finder, hidden_difference
+from nacos_core.formats.masking.hiding import hidden_difference
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent
@@ -43,15 +43,13 @@ def describe(change: HistoryEvent) -> ConfigEvent:
     return ConfigEvent("config.changed", change.stamped_ms, change.namespace, summary, details)
 
 
-def compare(change: HistoryEvent, known: Collection[str] = (), find: Finder | None = None) -> str:
+def compare(change: HistoryEvent, known: Collection[str] = ()) -> str:
     """Return the difference with its secrets hidden; empty for large contents. This can take a second."""
     old, new = None if change.operation == "I" else change.config, change.updated
     if any(each is not None and len(each.content) > COMPARED_BYTES_MAX for each in (old, new)):
         return ""
     type = (new or change.config).type
-    text = hidden_difference(
-        _text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known, find
-    )
+    text = hidden_difference(_text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known)
     return text if len(text) <= DIFFERENCE_CHARACTERS_MAX else text[:DIFFERENCE_CHARACTERS_MAX] + "…"
 
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nacos_core.common.suggestions import guess_of
+from nacos_core.formats.keys.focus import find_index, find_stem
 from nacos_core.formats.keys.names import split_item, split_key
 from nacos_core.formats.keys.outline import Setting, Single, Span, Uncertain, Value
 from nacos_core.formats.keys.reading import StoredContent, read_outline
@@ -36,13 +37,20 @@ class KeyedContent:
         format: from ``reading.choose_format``.
         known: texts that are secrets wherever they stand.
         name: stands for the content in errors.
+        stems: only the keys with these stems are needed (``focus.find_stem``). Others may then be missing or wrong.
     """
 
     def __init__(
-        self, stored: StoredContent, format: str, known: Collection[str] = (), name: str = "the content"
+        self,
+        stored: StoredContent,
+        format: str,
+        known: Collection[str] = (),
+        name: str = "the content",
+        stems: Collection[str] | None = None,
     ) -> None:
-        self.stored, self.format, self.known = stored, format, known
-        self.outline = read_outline(stored, format, name)
+        self.stored, self.format, self.known, self.stems = stored, format, known, stems
+        self.skipped = () if stems is None else find_index(stored, format).list_skipped(stems)
+        self.outline = read_outline(stored, format, name, self.skipped)
         self.settings = self.outline.settings
 
     @cached_property
@@ -54,6 +62,10 @@ class KeyedContent:
     def twins(self) -> Twins:
         """The other spellings of its keys."""
         return Twins(self.outline)
+
+    def list_skipped_texts(self) -> list[str]:
+        """Return the parts of the content that were not read."""
+        return [self.outline.text[start:end] for start, end in self.skipped]
 
     def list_keys(self, *, reveals: bool = False) -> list[ConfigKey]:
         """Return all keys in their order."""
@@ -88,7 +100,10 @@ class KeyedContent:
 
     def list_changed(self, earlier: KeyedContent) -> list[str]:
         """Return the keys that were set, added or removed since an earlier version. The names are not masked."""
-        return [key for key in self.settings | earlier.settings if self.differs(earlier, key)]
+        return [key for key in self.settings | earlier.settings if self.differs(earlier, key) and self._is_needed(key)]
+
+    def _is_needed(self, key: str) -> bool:
+        return self.stems is None or find_stem(key) in self.stems
 
     def differs(self, other: KeyedContent, key: str) -> bool:
         """Return whether applications read a key in another way here than in another content."""

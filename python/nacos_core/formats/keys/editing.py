@@ -333,7 +333,7 @@ class _Editor:
         text = before.outline.apply(edits)
         stored = before.stored._replace(content=BOM + text if before.stored.content.startswith(BOM) else text)
         try:
-            self.content = KeyedContent(stored, before.format, before.known)
+            self.content = KeyedContent(stored, before.format, before.known, stems=before.stems)
         except Uncertain:  # the advice of the parser would be about a text that the user never sees
             why = "it would be too long, or lack an anchor that is in use, or not fit its layout"
             raise Uncertain(

@@ -1,8 +1,9 @@
 """Process that reads and edits keys for a node. The kernel limits its processor time and memory."""
 
 import sys
-from collections.abc import Collection, Sequence
-from functools import lru_cache
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -11,6 +12,7 @@ from nacos_core.formats.difference import unified
 from nacos_core.formats.keys import messages
 from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import edit_keys
+from nacos_core.formats.keys.focus import find_index, find_stem
 from nacos_core.formats.keys.given import read_json
 from nacos_core.formats.keys.lists import merge_lists
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
@@ -18,16 +20,17 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.keys.reversal import revert_keys
 from nacos_core.formats.keys.typed import to_json
-from nacos_core.formats.masking.hiding import hide_pair
-from nacos_core.formats.masking.secret_values import Secret
+from nacos_core.formats.masking.hiding import hide_found
+from nacos_core.formats.memo import Memo
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
+from nacos_core.formats.pieces import may_cut
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
 from nacos_core.system.platforms import PLATFORM
 
-_KEPT_CHARACTERS_MAX: Final = 256 * 1024
-"""Contents that stay read. The result of a change is often the base of the next."""
-_ENTRY_CHARACTERS: Final = 1024
-"""Stands for the memory of a kept content, however short it is."""
+CONTENTS_BYTES_MAX: Final = 24 * 1024 * 1024
+"""Memory for the contents that stay read. The result of a change is often the base of the next."""
+_READ_BYTES: Final = 90
+"""The memory for a character that was read by key."""
 _AnyQuestion = (
     messages.ListKeys
     | messages.TraceKeys
@@ -37,10 +40,11 @@ _AnyQuestion = (
     | messages.CompareKeys
 )
 
-_kept: dict[tuple[StoredContent, str, frozenset[str]], KeyedContent] = {}
+_kept: Final = Memo[KeyedContent](CONTENTS_BYTES_MAX)
 
 
-def _read(asked: Question, version: Stored) -> KeyedContent:
+def _open(asked: Question, version: Stored) -> tuple[StoredContent, str]:
+    """Return a version with its format."""
     format = choose_format(asked.data_id, version.type)
     if version.is_encrypted:
         raise Uncertain("an encrypted content has no keys")
@@ -49,25 +53,25 @@ def _read(asked: Question, version: Stored) -> KeyedContent:
     except UnicodeDecodeError:
         raise Uncertain("the content is not UTF-8") from None
     check_has_keys(asked.data_id, stored)
-    return _keep(asked, _kept.get((stored, format, asked.known)) or KeyedContent(stored, format, asked.known))
+    return stored, format
 
 
-def _keep(asked: Question, content: KeyedContent) -> KeyedContent:
-    name = content.stored, content.format, asked.known
-    _kept[name] = _kept.pop(name, content)
-    count = sum(map(_measure, _kept.values()))
-    while count > _KEPT_CHARACTERS_MAX:
-        count -= _measure(_kept.pop(next(iter(_kept))))
-    return content
+def _read(asked: Question, version: Stored, keys: Iterable[str] | None = None) -> KeyedContent:
+    """Return a version that has at least these keys in all their spellings; by default, all keys."""
+    stored, format = _open(asked, version)
+    stems = None if keys is None or not may_cut(stored.content, format) else frozenset(map(find_stem, keys))
+    read = partial(KeyedContent, stored, format, asked.known, stems=stems)
+    return _kept.find((stored, format, asked.known, stems), read, _weigh)
 
 
-def _measure(content: KeyedContent) -> int:
-    return _ENTRY_CHARACTERS + len(content.stored.content) + sum(map(len, content.known))
+def _weigh(content: KeyedContent) -> int:
+    count, skipped_count = len(content.stored.content), sum(end - start for start, end in content.skipped)
+    return _READ_BYTES * (count - skipped_count) + 4 * skipped_count + sum(map(len, content.known))
 
 
 def _list_keys(asked: messages.ListKeys) -> messages.Listed:
     try:
-        content = _read(asked, asked.version)
+        content = _read(asked, asked.version, [asked.key] if asked.key else None)
     except Uncertain:
         if asked.is_viewer:  # the reason may have a name or a size that the masked text does not show
             raise Uncertain("the content cannot be read by key: it must be valid in a format that has keys") from None
@@ -77,7 +81,8 @@ def _list_keys(asked: messages.ListKeys) -> messages.Listed:
         return messages.Listed(content.format, content.list_keys(reveals=asked.reveals), "", has_revealed)
     found = content.look_up(asked.key, reveals=asked.reveals)
     if found is None:
-        return messages.Listed(content.format, [], str(content.explain_missing(asked.key)), has_revealed=False)
+        missing = _read(asked, asked.version).explain_missing(asked.key)
+        return messages.Listed(content.format, [], str(missing), has_revealed=False)
     return messages.Listed(content.format, [found], "", has_revealed)
 
 
@@ -88,21 +93,27 @@ class _Tracer:
         self._asked = asked
         self._seen: set[str] = set()
         self._has_revealed = False
-        self._read = lru_cache(2)(self._read_version)
 
     def trace(self) -> messages.Traced:
         changes: list[list[KeyChange] | None] = []
         for old, new in self._asked.steps:
             try:
-                changes.append(self._compare(self._read(new), self._read(old)))
+                keys = [self._asked.key] if self._asked.key else self._list_suspects(new, old)
+                changes.append(self._compare(self._read(new, keys), self._read(old, keys)))
             except Uncertain:
                 changes.append(None)
         return messages.Traced(changes, self._has_revealed)
 
-    def _read_version(self, position: int | None) -> KeyedContent:
+    def _list_suspects(self, new: int | None, old: int | None) -> set[str] | None:
+        if old is None or new is None:
+            return None
+        one, other = (find_index(*_open(self._asked, self._asked.versions[each])) for each in (new, old))
+        return one.find_changed(other)
+
+    def _read(self, position: int | None, keys: Iterable[str] | None) -> KeyedContent:
         if position is None:
             return KeyedContent(StoredContent("", "properties"), "properties")
-        return _read(self._asked, self._asked.versions[position])
+        return _read(self._asked, self._asked.versions[position], keys)
 
     def _compare(self, new: KeyedContent, old: KeyedContent) -> list[KeyChange]:
         wanted, reveals = self._asked.key, self._asked.reveals
@@ -120,25 +131,37 @@ class _Tracer:
 
 
 def _edit(asked: messages.EditKeys) -> EditedKeys:
+    if not asked.earlier and all(each.value is not None for each in asked.edits):
+        keys = [*(each.key for each in asked.edits), *(each.key for each in asked.items)]
+        old = _read(asked, asked.version, [*keys, *asked.expected])
+        if old.skipped and all(each in old.settings for each in keys):
+            with suppress(Uncertain):  # the whole content decides that, and explains it
+                return _edit_content(asked, old, [])
     base, earlier = _read(asked, asked.version), list(asked.earlier)
     if earlier and asked.earlier_base is not None:
         earlier = [_follow_list(each, _read(asked, asked.earlier_base), base) for each in earlier]
-    old = _repeat(base, earlier)
+    return _edit_content(asked, _repeat(base, earlier), earlier)
+
+
+def _edit_content(asked: messages.EditKeys, old: KeyedContent, earlier: list[KeyEdit]) -> EditedKeys:
     unexpected = [key for key, seen in asked.expected.items() if not _is_as_seen(old, key, seen)]
     try:
         new, changed, warnings, edits = edit_keys(old, asked.edits, asked.items, is_exact=asked.is_exact)
     except Uncertain:
-        if unexpected:
+        if unexpected and not old.skipped:
             return EditedKeys("", unexpected=unexpected)
         raise
+    if old.list_skipped_texts() != new.list_skipped_texts():
+        raise Uncertain("the change may concern keys that were not read")
     answer = EditedKeys(new.stored.content, warnings=warnings, edits=[*earlier, *edits])
     if not changed:  # whatever was expected: this may be the repetition of a write whose answer was lost
         return answer
     if unexpected:
         return EditedKeys("", unexpected=unexpected)
-    _keep(asked, new)
+    _kept.find((new.stored, new.format, asked.known, new.stems), lambda: new, _weigh)
     answer.changes = [new.describe_change(old, each) for each in changed]
-    answer.difference = _show_difference(asked.data_id, old, new)
+    names = f"{asked.data_id} before", f"{asked.data_id} after"
+    answer.difference = unified(*hide_found(old.outline.text, new.outline.text, old.secrets, new.secrets), *names)
     return answer
 
 
@@ -152,17 +175,6 @@ def _follow_list(edit: KeyEdit, before: KeyedContent, present: KeyedContent) -> 
     own = present.outline.adapt(read_json(edit.key, edit.value))
     assert isinstance(own, list), "it begins with a bracket"
     return KeyEdit(edit.key, to_json(merge_lists(base, own, latest)), "json")
-
-
-def _show_difference(data_id: str, old: KeyedContent, new: KeyedContent) -> str:
-    """Return the masked difference. The search for secrets is most of the work, so it is not repeated for this."""
-    found = {each.outline.text: each.secrets for each in (old, new)}
-
-    def find(text: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:
-        return found[text]
-
-    hidden = hide_pair(old.outline.text, new.outline.text, old.format, data_id, find=find)
-    return unified(*hidden, f"{data_id} before", f"{data_id} after")
 
 
 def _is_as_seen(content: KeyedContent, key: str, seen: ConfigKey | None) -> bool:
@@ -203,7 +215,7 @@ def _has_twin(content: KeyedContent, key: str) -> bool:
 
 
 def _compare(asked: messages.CompareKeys) -> messages.Differing:
-    one, other = _read(asked, asked.one), _read(asked, asked.other)
+    one, other = _read(asked, asked.one, asked.keys), _read(asked, asked.other, asked.keys)
     return messages.Differing([each for each in asked.keys if one.differs(other, each)])
 
 

@@ -147,7 +147,11 @@ class ItemEditor(ABC):
 
 
 class Outline[P: Part](ABC):
-    """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse."""
+    """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse.
+
+    Args:
+        skipped: whole lines whose keys it leaves out, from ``focus.Index``. It can then add and remove no key.
+    """
 
     has_types: ClassVar[bool] = True
     """False if all single values are texts."""
@@ -159,10 +163,12 @@ class Outline[P: Part](ABC):
     empty_list: ClassVar[Value] = []
     """The value of a list whose last item was removed."""
 
-    def __init__(self, text: str, replace_references: Callable[[str], str]) -> None:
+    def __init__(self, text: str, replace_references: Callable[[str], str], skipped: Sequence[Span] = ()) -> None:
         self.text, self._replace_references = text, replace_references
-        self.readable = replace_references(text)
+        self.readable = replace_references(_comment_out(text, skipped))
         """The text that is parsed. Numbers of the same length stand for its references."""
+        self.expanded_count = 0
+        """Its size with expanded aliases and whole names, if its format has those."""
         self.settings: dict[str, Setting[P]] = {}
         """By their keys, in the order of the content."""
         self.scopes: list[str] = []
@@ -331,6 +337,15 @@ class Outline[P: Part](ABC):
         if len(scope) > _SCOPE_CHARACTERS_MAX:
             raise Uncertain("one of its documents names too many profiles")
         return scope
+
+
+def _comment_out(text: str, spans: Sequence[Span]) -> str:
+    """Return a text in which comments of the same length stand for some lines."""
+    parts, at = list[str](), 0
+    for start, end in spans:
+        parts += text[at:start], "#".ljust(end - start - 1), "\n"
+        at = end
+    return "".join([*parts, text[at:]])
 
 
 def _nest(singles: list[tuple[list[int | str], Single]]) -> Value:

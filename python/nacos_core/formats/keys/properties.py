@@ -85,7 +85,7 @@ class PropertiesOutline(Outline[Part]):
 
     def spell_lines(self, name: str, value: Value) -> str:
         """Follow the separator of the last line, and escape other alphabets unless a line has them as they are."""
-        last = self._entries[-1] if self._entries else None
+        last = self._all_entries[-1] if self._all_entries else None
         separator = self.text[last.name_end : last.value_start] if last and last.separator else "="
         separator = separator if separator in (" = ", ": ") else "="
         return "\n".join(
@@ -98,7 +98,13 @@ class PropertiesOutline(Outline[Part]):
     @cached_property
     def is_ascii(self) -> bool:
         """Whether no key or value has another alphabet as it is."""
-        return all(self.text[each.start : each.end].isascii() for each in self._entries)
+        return all(self.text[each.start : each.end].isascii() for each in self._all_entries)
+
+    @cached_property
+    def _all_entries(self) -> list[Entry]:
+        """Skipped lines count for the style."""
+        whole = self._replace_references(self.text)
+        return self._entries if whole == self.readable else [it for each in read_entries(whole) for it in each]
 
     def remove(self, setting: Setting[Part]) -> Iterator[Edit]:
         """Remove the lines of a setting. Comments between its items stay."""

@@ -1,13 +1,14 @@
 """Reads a stored content by key."""
 
 import re
+from collections.abc import Sequence
 from functools import partial
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 from nacos_core.formats.content_types import find_keyed_format
 from nacos_core.formats.keys.env import EnvOutline
-from nacos_core.formats.keys.outline import Outline, Uncertain
+from nacos_core.formats.keys.outline import Outline, Span, Uncertain
 from nacos_core.formats.keys.properties import PropertiesOutline
 from nacos_core.formats.keys.toml import TomlOutline
 from nacos_core.formats.keys.trees import JsonOutline, YamlOutline
@@ -41,7 +42,7 @@ def choose_format(data_id: str, type: str) -> str:
     return format
 
 
-def read_outline(stored: StoredContent, format: str, name: str) -> Outline[Any]:
+def read_outline(stored: StoredContent, format: str, name: str, skipped: Sequence[Span] = ()) -> Outline[Any]:
     """Return the keys of a content, without its byte order mark. Raise ``Uncertain``, which calls it ``name``."""
 
     def to_number(reference: re.Match[str]) -> str:
@@ -53,7 +54,7 @@ def read_outline(stored: StoredContent, format: str, name: str) -> Outline[Any]:
     if len(text) > CHARACTERS_MAX:
         raise Uncertain(f"{name} has more than {CHARACTERS_MAX:,} characters")
     try:
-        return _OUTLINES[format](text, partial(REFERENCE.sub, to_number))
+        return _OUTLINES[format](text, partial(REFERENCE.sub, to_number), skipped)
     except (Malformed, Uncertain) as error:
         raise Uncertain(f"{name} cannot be read: {error}") from None
     except RecursionError:

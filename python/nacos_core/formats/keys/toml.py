@@ -146,7 +146,7 @@ class TomlOutline(Outline[TomlPart]):
         load_toml(self.readable)
         root = read_toml(self.readable)
         own = [(key, value) for key, value in root.pairs if key.tag not in (TABLE, TABLE_ITEM)]
-        self._tables, self._expanded_count = [Table((), None, own)], 0
+        self._tables = [Table((), None, own)]
         parts = [part for key, value in own for part in self._list_parts((), (Step(root, key, value),))]
         counts: dict[Way, int] = {}
         for header, table in root.pairs[len(own) :]:
@@ -180,8 +180,8 @@ class TomlOutline(Outline[TomlPart]):
         name, leaves = describe_way((*names, *way[:1])), dict[str, Node]()
         for inner, leaf in self._walk(node, way):
             leaves[item := describe_way(inner, is_item=True)] = leaf
-            self._expanded_count += len(name) + len(item)
-            if self._expanded_count > EXPANDED_CHARACTERS_MAX:
+            self.expanded_count += len(name) + len(item)
+            if self.expanded_count > EXPANDED_CHARACTERS_MAX:
                 raise Uncertain("it is too large once its keys have their whole names")
         return TomlPart(
             name,

@@ -187,7 +187,6 @@ class YamlOutline(Outline[TreePart]):
 
     def _read(self) -> Iterator[Sequence[TreePart]]:
         self._roots = [each for each in self._parse() if type_of(each) != "null"]
-        self._expanded_count = 0
         for root in self._roots:
             if root.kind != "mapping":
                 raise Uncertain("it is a list or a single value, which has no keys")
@@ -266,8 +265,8 @@ class YamlOutline(Outline[TreePart]):
         return list(pairs.values())
 
     def _count(self, characters_count: int) -> None:
-        self._expanded_count += characters_count
-        if self._expanded_count > EXPANDED_CHARACTERS_MAX:
+        self.expanded_count += characters_count
+        if self.expanded_count > EXPANDED_CHARACTERS_MAX:
             raise Uncertain("it is too large once its aliases are expanded and its keys have their whole names")
 
     def _name(self, key: Node) -> str:

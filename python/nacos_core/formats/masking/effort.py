@@ -17,20 +17,23 @@ class TooMuchWork(Exception):
 
 
 @dataclass(slots=True)
-class _Budget:
+class Budget:
+    """The steps that are left."""
+
     steps_count: int
     cached: set[Hashable] = field(default_factory=set)
 
 
-_budget: Final = ContextVar[_Budget | None]("budget", default=None)
+_budget: Final = ContextVar[Budget | None]("budget", default=None)
 
 
 @contextmanager
-def limited() -> Iterator[None]:
-    """Let ``spend`` raise ``TooMuchWork`` after ``STEPS_COUNT_MAX`` steps in this block."""
-    token = _budget.set(_Budget(STEPS_COUNT_MAX))
+def limited(steps_count: int) -> Iterator[Budget]:
+    """Let ``spend`` raise ``TooMuchWork`` after this many steps in this block. They do not count for an outer one."""
+    budget = Budget(steps_count)
+    token = _budget.set(budget)
     try:
-        yield
+        yield budget
     finally:
         _budget.reset(token)
 

@@ -7,8 +7,7 @@ argument ``known`` has the texts of named secrets, which are hidden wherever the
 import json
 import re
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Collection, Iterable
-from functools import lru_cache
+from collections.abc import Collection, Iterable
 from itertools import repeat
 from typing import Final
 
@@ -35,13 +34,6 @@ _mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
 _has_extension = re.compile(r"\.(?:ya?ml|properties|json|xml|html?|toml|ini|conf|cfg|env)\Z", re.IGNORECASE).search
 _is_one_word = re.compile(r"(?![{\[<].*[}\]>]\Z)\S++").fullmatch
 
-type Finder = Callable[[str, str, str, Collection[str]], list[Secret]]
-
-
-def make_finder(kept_count: int) -> Finder:
-    """Return a search for secrets that remembers the last contents. Its known texts must be hashable."""
-    return lru_cache(kept_count)(_find)  # type: ignore[return-value]
-
 
 def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
     """Return the content with ``MASK`` instead of each secret."""
@@ -61,15 +53,17 @@ def hide_pair(
     data_id: str,
     old_type: str = "",
     known: Collection[str] = (),
-    find: Finder | None = None,
 ) -> tuple[str, str]:
     """Hide the secrets of two versions. In the new one, each mask says whether its secret is the same as before.
 
     Args:
         old_type: the type of the old version, if it is another one.
     """
-    find = find or _find
-    old_secrets, new_secrets = find(old, old_type or type, data_id, known), find(new, type, data_id, known)
+    return hide_found(old, new, _find(old, old_type or type, data_id, known), _find(new, type, data_id, known))
+
+
+def hide_found(old: str, new: str, old_secrets: list[Secret], new_secrets: list[Secret]) -> tuple[str, str]:
+    """Do as ``hide_pair`` with secrets that were found already."""
     by_place: dict[int, deque[Secret]] = defaultdict(deque)
     for each in old_secrets:
         by_place[each.place].append(each)
@@ -102,10 +96,9 @@ def hidden_difference(
     new_name: str,
     old_type: str = "",
     known: Collection[str] = (),
-    find: Finder | None = None,
 ) -> str:
     """Return the changed lines, without secrets; empty if the contents are equal."""
-    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known, find), old_name, new_name)
+    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
 
 
 def adds_secret(old: str, new: str, type: str, data_id: str, known: Collection[str] = ()) -> bool:

@@ -1,7 +1,8 @@
 """The role of each value of a content. Its own key says most, but other values can name it or refer to it."""
 
 import re
-from typing import Final
+from collections import Counter
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -44,6 +45,34 @@ def assign_roles(leaves: list[Leaf]) -> list[Judged]:
         judged.append(value)
     _follow_references(judged, referred)
     return judged
+
+
+class Ties(NamedTuple):
+    """The paths through which the roles in one piece of a content and those in others can depend on each other."""
+
+    offered: frozenset[int]
+    """The sections that it names, and the values that it refers to."""
+    used: frozenset[int]
+
+
+def find_ties(judged: list[Judged]) -> Ties | None:
+    """Return the ties of a piece, or None if it may depend on others in a further way."""
+    values = [each for each in judged if each.leaf.kind not in _NO_VALUES]
+    paths = [each.leaf.path for each in values]
+    if (values and _is_option(values[-1].leaf.value)) or any(each.last_word == "secrets" for each in paths):
+        return None
+    placeholders = (PLACEHOLDER.fullmatch(each.leaf.value) for each in values if each.role is Role.SECRET)
+    offered = [ROOT.child(each[1]).identity for each in placeholders if each]
+    offered += [each.parent.identity for each in paths if each.parent and each.is_name]
+    used = [*(each.place for each in values), *(each.identity for each in paths)]
+    return Ties(frozenset(offered), frozenset(used + [each.parent.identity for each in paths if each.parent]))
+
+
+def are_tied(pieces: list[Ties]) -> bool:
+    """Return whether a piece uses a path that another one offers."""
+    counts = Counter(path for each in pieces for path in each.offered)
+    offered = set(counts)
+    return any(counts[path] > (path in each.offered) for each in pieces for path in each.used & offered)
 
 
 class _Siblings:

@@ -3,21 +3,27 @@
 import re
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator
-from typing import Final
+from functools import partial
+from typing import Final, NamedTuple
 
 import msgspec
 
+from nacos_core.formats.masking import effort
 from nacos_core.formats.masking.effort import TooMuchWork, limited, spend
 from nacos_core.formats.masking.known_texts import Reading, Span, find_known, read_all
 from nacos_core.formats.masking.leaf import Leaf
 from nacos_core.formats.masking.leaves import read_leaves
-from nacos_core.formats.masking.roles import PLACEHOLDER, assign_roles
+from nacos_core.formats.masking.roles import PLACEHOLDER, Judged, Ties, are_tied, assign_roles, find_ties
 from nacos_core.formats.masking.secret_names import ROOT, Path, Role, is_secret, is_secret_name
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_text
+from nacos_core.formats.memo import Memo
+from nacos_core.formats.pieces import cut
 from nacos_core.formats.references import REFERENCE, blank_references
 
 UNREAD: Final = "unread"
 """The kind of a secret that is the whole content, because its search would take too long."""
+REMEMBERED_BYTES_MAX: Final = 12 * 1024 * 1024
+"""Memory for the secrets of the last contents and of their pieces (see ``formats/pieces.py``)."""
 _DEPTH_MAX: Final = 4
 """A document that is nested in more values or comments counts as a secret, because each level reads it again."""
 _TRAILER_DISTANCE_CHARACTERS: Final = 80
@@ -46,6 +52,19 @@ class Secret(msgspec.Struct, gc=False):
     is_in_comment: bool = False
 
 
+class _Searched(NamedTuple):
+    """The result for one piece of a content."""
+
+    secrets: list[Secret]
+    ties: Ties | None
+    """None if only a search of the whole content is certain."""
+    steps_count: int
+
+
+_contents: Final = Memo[list[Secret]](REMEMBERED_BYTES_MAX // 3)
+_pieces: Final = Memo[_Searched](REMEMBERED_BYTES_MAX * 2 // 3)
+
+
 def find_secrets(content: str, type: str) -> list[Span]:
     """Return the places of all secrets in order. They do not overlap. Quotes around a secret are outside of it."""
     return [(each.start, each.end) for each in read_secrets(content, type)]
@@ -54,10 +73,20 @@ def find_secrets(content: str, type: str) -> list[Span]:
 def read_secrets(content: str, type: str, known: Collection[str] = ()) -> list[Secret]:
     """Return the same secrets with their paths and values, and also the places of the known texts.
 
-    A content whose search takes too many steps is one secret of the kind ``UNREAD``.
+    A content whose search takes too many steps is one secret of the kind ``UNREAD``. Callers share the result.
     """
+    key = content, type, frozenset(known)
+    return _contents.find(key, partial(_search, *key), partial(_weigh, content, *known))
+
+
+def _weigh(*found: str | list[Secret]) -> int:
+    """Estimate the bytes of texts and of secrets, whose values repeat a part of those."""
+    return sum(len(each) * (3 if isinstance(each, str) else 200) for each in found)
+
+
+def _search(content: str, type: str, known: Collection[str]) -> list[Secret]:
     try:
-        with limited():
+        with limited(effort.STEPS_COUNT_MAX):
             return _read_secrets(content, type, known)
     except TooMuchWork:
         return [Secret(0, len(content), 0, content, UNREAD)]
@@ -65,23 +94,65 @@ def read_secrets(content: str, type: str, known: Collection[str] = ()) -> list[S
 
 def _read_secrets(content: str, type: str, known: Collection[str]) -> list[Secret]:
     spend(4 * content.count("${{"))
-    text = blank_references(content)
-    leaves = read_leaves(text, type)
-    secrets = _scan(text, type, leaves, ROOT, 0)
+    text, spans = blank_references(content), sorted(find_known(content, known))
+    secrets = None if spans else _join_pieces(text, type)
+    leaves = None
+    if secrets is None:
+        leaves = read_leaves(text, type)
+        secrets = _scan(text, type, leaves, ROOT, 0)
     if text != content:
         secrets = list(_without_references(content, _merge(content, secrets)))
-    if spans := sorted(find_known(content, known)):
+    if spans:
         secrets += _place_known(content, leaves, spans)
     return _merge(content, secrets)
+
+
+def _join_pieces(text: str, type: str) -> list[Secret] | None:
+    """Return the secrets of all pieces, or None unless they are those of the whole. Use at most half of the steps."""
+    secrets, ties, steps_count = list[Secret](), list[Ties](), 0
+    for piece in cut(text, type):
+        search = partial(_search_piece, piece.text, type, effort.STEPS_COUNT_MAX // 2 - steps_count)
+        try:
+            found = _pieces.find((piece.text, type), search, partial(_weigh_piece, piece.text))
+        except TooMuchWork:
+            return None
+        steps_count += found.steps_count
+        if found.ties is None or steps_count > effort.STEPS_COUNT_MAX // 2:
+            return None
+        ties.append(found.ties)
+        shift = piece.start - piece.head_count
+        for each in found.secrets:
+            if each.start >= piece.head_count:
+                secrets.append(msgspec.structs.replace(each, start=each.start + shift, end=each.end + shift))
+    if not ties or are_tied(ties):
+        return None
+    spend(steps_count)
+    return secrets
+
+
+def _search_piece(text: str, type: str, steps_count: int) -> _Searched:
+    with limited(steps_count) as budget:
+        leaves = read_leaves(text, type)
+        judged = assign_roles(leaves or [])
+        secrets, ties = _scan_leaves(text, type, judged, 0), None if leaves is None else find_ties(judged)
+    return _Searched(secrets, ties, steps_count - budget.steps_count)
+
+
+def _weigh_piece(text: str, found: _Searched) -> int:
+    return _weigh(text, found.secrets) + 100 * sum(map(len, found.ties or ()))
 
 
 def _scan(text: str, type: str, leaves: list[Leaf] | None, root: Path, depth: int) -> list[Secret]:
     if leaves is None:
         return list(_place_in_lines(text, root, scan_text(text, type)))
+    return _scan_leaves(text, type, assign_roles(leaves), depth)
+
+
+def _scan_leaves(text: str, type: str, judged: list[Judged], depth: int) -> list[Secret]:
     secrets: list[Secret] = []
     trailed_at = -1
     """The end of the last value of a secret's key. A comment in the same line often has its former value."""
-    for each in assign_roles(leaves):
+    for each in judged:
         leaf, role, place, first = each.leaf, each.role, each.place, len(secrets)
         if leaf.kind == "comment" and trailed_at >= 0 and leaf.start - trailed_at < _TRAILER_DISTANCE_CHARACTERS:
             secrets += _scan_trailer(text, trailed_at, leaf)

@@ -16,6 +16,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
@@ -24,7 +25,6 @@ import msgspec
 from nacos_core.formats.documents import decode_json, describe_offset, load_toml
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.formats.spaces import add_hint
-from nacos_core.formats.tree import Node
 from nacos_core.formats.validation.property_rules import find_malformed_escape
 from nacos_core.system.platforms import PLATFORM
 
@@ -161,12 +161,16 @@ def _check_properties(content: bytes) -> None:
         raise Malformed(f"\\u must be followed by four hexadecimal digits, at {describe_offset(content, offset)}")
 
 
-def _read_yaml(content: bytes) -> list[Node]:
-    """Extend the timer meanwhile: a parser in Python needs about a second for the longest YAML."""
+def _extend_timer(content: bytes) -> AbstractContextManager[None]:
+    """A parser in Python needs about a second for the longest YAML."""
+    return PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND)
+
+
+def _check_yaml(content: bytes) -> None:
     from nacos_core.formats.validation import yaml_rules
 
-    with PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND):
-        return yaml_rules.read(content.decode())
+    with _extend_timer(content):
+        yaml_rules.check(content.decode())
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
@@ -184,9 +188,11 @@ def _read_toml(content: bytes) -> dict[str, Any]:
 
 
 def _parse_yaml(content: bytes) -> Iterable[Any]:
+    from nacos_core.formats.validation import yaml_rules
     from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct
 
-    roots = _read_yaml(content)
+    with _extend_timer(content):
+        roots = yaml_rules.read(content.decode())
     try:
         return [_as_json(construct(root)) for root in roots]
     except CONSTRUCTION_ERRORS:
@@ -217,7 +223,7 @@ _CHECKERS: Final[dict[str, Callable[[bytes], object]]] = {
     "properties": _check_properties,
     "toml": _read_toml,
     "xml": _check_xml,
-    "yaml": _read_yaml,
+    "yaml": _check_yaml,
 }
 _PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
     "json": _parse_json,

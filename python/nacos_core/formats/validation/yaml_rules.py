@@ -6,12 +6,15 @@ Spring first builds maps and lists from the nodes, and then flattens them into p
 import base64
 import re
 from collections.abc import Callable, Hashable, Iterator
+from functools import partial
 from typing import Final, NamedTuple
 
 import yaml
 from yaml.constructor import SafeConstructor
 
+from nacos_core.formats.memo import Memo
 from nacos_core.formats.parse_errors import Malformed, explain_repeated
+from nacos_core.formats.pieces import cut
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml
 from nacos_core.formats.yaml_types import type_of
@@ -19,6 +22,9 @@ from nacos_core.formats.yaml_types import type_of
 _UNKNOWN_TAG: Final = "unknown tag; put a value that begins with ! in quotes"
 _OTHER_TYPE: Final = "the value does not fit its type; put a text in quotes"
 _COLLECTION_KINDS: Final = {"map": "mapping", "set": "mapping", "seq": "list", "omap": "list", "pairs": "list"}
+VERDICTS_BYTES_MAX: Final = 4 * 1024 * 1024
+"""Memory for the pieces that were checked (see ``formats/pieces.py``)."""
+_verdicts: Final = Memo[bool](VERDICTS_BYTES_MAX)
 _constructor = SafeConstructor()
 
 
@@ -56,6 +62,25 @@ class _Entry(NamedTuple):
     value: Node
     is_inline: bool = False
     """It comes from ``<<`` without an alias, or from an ordered map. Spring wraps such keys, so they are no texts."""
+
+
+def check(text: str) -> None:
+    """Raise ``Malformed`` as ``read`` does. Pieces that were valid before are not read again."""
+    pieces = [each.text for each in cut(text.removeprefix("\ufeff"), "yaml")]
+    if not pieces or not all(_verdicts.find(it, partial(_is_valid, it), partial(_weigh, it)) for it in pieces):
+        read(text)
+
+
+def _is_valid(text: str) -> bool:
+    try:
+        read(text)
+    except Malformed:
+        return False
+    return True
+
+
+def _weigh(text: str, is_valid: bool) -> int:
+    return 2 * len(text)
 
 
 def read(text: str) -> list[Node]:

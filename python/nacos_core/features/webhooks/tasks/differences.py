@@ -15,7 +15,6 @@ from nacos_core.features.webhooks import changes
 from nacos_core.features.webhooks.events import ConfigEvent
 from nacos_core.formats.content_types import find_keyed_format
 from nacos_core.formats.keys.messages import Traced, TraceKeys
-from nacos_core.formats.masking.hiding import make_finder
 from nacos_core.server.context import Context
 from nacos_core.server.key_reader import KeyReader
 
@@ -23,8 +22,6 @@ NAMED_KEYS_COUNT_MAX: Final = 20
 _KEY_CHARACTERS_MAX: Final = 200
 KEPT_COUNT_MAX: Final = 256
 """A target that is further behind the others has its differences computed again."""
-SEARCHED_COUNT_MAX: Final = 16
-"""Contents whose secrets are remembered: the new version of one change is the old version of the next."""
 
 _logger = logging.getLogger(__name__)
 
@@ -53,7 +50,6 @@ class Differences:
 
     def __init__(self, context: Context) -> None:
         self._context, self._values, self._background = context, context.state[Values], context.background
-        self._find_secrets = make_finder(SEARCHED_COUNT_MAX)
         self._keys, self._differences = _Kept(self._name_keys), _Kept(self._compute)
 
     async def describe(self, change: HistoryEvent, *, has_difference: bool) -> ConfigEvent:
@@ -82,7 +78,7 @@ class Differences:
         size = sum(len(each.content) for each in (change.config, change.updated) if each is not None)
         known = self._values.secret_texts(change.namespace)
         try:
-            return await self._background.compute(size, changes.compare, change, known, self._find_secrets)
+            return await self._background.compute(size, changes.compare, change, known)
         except Exception as error:  # a restart would meet this change again; the text may quote its content
             _logger.error("cannot compare the contents of history event %d: %s", change.id, type(error).__name__)
             return ""
