@@ -1,17 +1,23 @@
 """A content that is read in pieces gives the answers of a whole reading, and a version costs only its new pieces."""
 
+import json
 import random
 from collections import Counter
 
 import msgspec
 import pytest
 
-from nacos_core.formats import pieces
+from nacos_core.client.binding.budget import Budget
+from nacos_core.client.documents import parse
+from nacos_core.formats import pieces, yaml_syntax
 from nacos_core.formats.keys import key_process, messages
+from nacos_core.formats.masking.hiding import hide, hide_pair
 from nacos_core.formats.masking.secret_values import read_secrets
+from nacos_core.formats.memo import Memo
 from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.results.keys import ItemEdit, KeyEdit
 from support.readings import forget_readings
+from support.work import within_steps
 
 pytestmark = pytest.mark.usefixtures("new_readings")
 
@@ -33,7 +39,7 @@ NAMES = [
         "x.name",
         "x.value",
     ),
-    *("password", "token", "key", "name", "value", "auth", "args", "a-very-long-name-for-one-key", "secrets"),
+    *("password", "token", "key", "name", "value", "auth", "args", "a-very-long-name-for-one-key", "other"),
 ]
 VALUES = [
     *("1", "2", "true", "text", "hunter2", "DB_PASSWORD", "a1b2c3d4e5f6a7b8c9", "redis://u:hunter3@h/0", "é", ""),
@@ -85,15 +91,43 @@ def write_properties(chance):
     return lines
 
 
+def write_env(chance):
+    values = [*(each.partition(" #")[0] for each in VALUES), '"a\nb=c"', "'x' # note"]
+    lines = [f"{name.replace('-', '_')}={chance.choice(values)}" for name in chance.choices(NAMES, k=14)]
+    return [chance.choice(COMMENTS) if chance.random() < 0.2 else each for each in lines]
+
+
+def make_tree(chance, depth=0):
+    if depth and (depth == 3 or chance.random() < 0.6):
+        return chance.choice([*VALUES, 1, None, {}, ["a", "b"], [{"name": "token", "value": "z"}]])
+    return {name: make_tree(chance, depth + 1) for name in chance.sample(NAMES, chance.randint(1, 4) if depth else 6)}
+
+
+def write_json(chance):
+    return [json.dumps(make_tree(chance), indent=chance.choice([None, 1, 2]), ensure_ascii=False)]
+
+
+def write_toml(chance):
+    lines = []
+    for table in ("", *chance.sample(NAMES, 6)):
+        lines += [chance.choice(["[{}]", "[{}]", "[[{}]]", "[{}.more]"]).format(table)] * bool(table)
+        for name in chance.sample(NAMES, chance.randint(0, 3 if table else 1)):
+            value = chance.choice([*map(json.dumps, VALUES), "1", '["a",\n "b"]', "1 # old: hunter5"])
+            lines += [f"{name} = {value}", *[chance.choice(COMMENTS)] * (chance.random() < 0.2)]
+    return lines
+
+
 def write(chance, format):
     lines = WRITERS[format](chance)
     while format == "yaml" and chance.random() < 0.25:
         lines += "---", *[f"spring.profiles: {chance.choice('pq')}"] * (chance.random() < 0.8), *write_yaml(chance)
-    text = chance.choice(["", "", "", "\ufeff", "# head\n", "---\n" * (format == "yaml")]) + "\n".join(lines)
+    text = chance.choice(
+        ["", "", "", "\ufeff", "# head\n" * (format != "json"), "---\n" * (format == "yaml")]
+    ) + "\n".join(lines)
     return (text + chance.choice(["\n", "\n", ""])).replace("\n", chance.choice(["\n", "\n", "\r\n"]))
 
 
-WRITERS = {"yaml": write_yaml, "properties": write_properties}
+WRITERS = {"yaml": write_yaml, "properties": write_properties, "env": write_env, "json": write_json, "toml": write_toml}
 
 
 def mutate(chance, text):
@@ -127,7 +161,7 @@ def list_answers(seed, format, texts):
     versions, about = [store(each, format) for each in texts], ("app", frozenset(["known-text-1"][: seed % 4 == 0]))
     listed = ask(messages.ListKeys(*about, versions[0], "", True, False))[1]
     keys = [each["key"] for each in listed["keys"]] if listed and listed["keys"] else ["a"]
-    questions = []
+    questions = [messages.NameChanges(*about, *versions[1:], 3)]
     for key in ("", *chance.choices(keys, k=2), chance.choice(keys).upper()):
         reveals, edit = chance.random() < 0.3, KeyEdit(key, chance.choice([*VALUES, '["a", "c"]', None]))
         questions += [
@@ -140,11 +174,15 @@ def list_answers(seed, format, texts):
         ]
     yield from ((each, ask(each)) for each in questions)
     for each in texts:
-        yield each, find_verdict(format, "", each.encode()), read_secrets(each, format, about[1])
+        yield (
+            each,
+            find_verdict("" if format == "env" else format, "", each.encode()),
+            read_secrets(each, format, about[1]),
+        )
 
 
 @pytest.mark.parametrize("format", WRITERS)
-@pytest.mark.parametrize("count", [40, pytest.param(1500, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("count", [20, pytest.param(1500, marks=pytest.mark.slow)])
 def test_pieces_give_the_answers_of_the_whole(format, count, monkeypatch):
     monkeypatch.setattr(pieces, "PIECE_CHARACTERS", 8)
     monkeypatch.setattr(pieces, "_GROWTH_MAX", 100)
@@ -162,4 +200,109 @@ def test_pieces_give_the_answers_of_the_whole(format, count, monkeypatch):
             for whole, other in zip(list_answers(seed, format, texts), in_pieces, strict=True):
                 assert whole == other, seed
         forget_readings()
-    assert is_cut[True] > is_cut[False]
+    assert is_cut[True] > count
+
+
+FILLING = "".join(f"filling-{number}: {number}\n" for number in range(200))
+
+
+@pytest.mark.parametrize(
+    ("first", "last"),
+    [
+        ("text: hunter2", "password: ${text}"),
+        ("value: hunter2", "name: DB_PASSWORD"),
+        ("a.name: token", "a.value: hunter2"),
+        ("text: &text hunter2", "password: *text"),
+        ("a: 'b", "c: hunter2'\npassword: ${a}"),
+    ],
+)
+def test_secret_that_a_distant_line_gives_away_is_hidden(first, last):
+    assert "hunter2" in hide(f"{first}\n{FILLING}other: hunter2\n", "yaml", "a")
+    assert "hunter2" not in hide(f"{first}\n{FILLING}{last}\n", "yaml", "a")
+
+
+def test_value_behind_an_option_is_hidden_at_any_cut():
+    for number in range(60):
+        text = FILLING.replace(f": {number}\n", ": --password\n").replace(f": {number + 1}\n", ": hunter2\n")
+        assert "hunter2" not in hide(text, "yaml", "a")
+
+
+@pytest.mark.parametrize(
+    ("first", "last"), [("a: 1", "a: 2"), ("on: 1", "yes: 2"), ("a: 1", "'a': 2"), ("1: a", "0x1: b")]
+)
+def test_key_that_is_repeated_far_away_is_invalid(first, last):
+    assert "is repeated" in find_verdict("yaml", "", f"{first}\n{FILLING}{last}\n".encode())[1]
+
+
+def test_pieces_with_the_same_key_that_change_places_change_that_key():
+    text = f"a=1\n{FILLING}a=2\n{FILLING.replace('fill', 'pad')}".replace(": ", "=")
+    first, *others, last = (each.text for each in pieces.cut(text, "properties"))
+    versions = [store("".join(each), "properties") for each in ([first, *others, last], [*others, first, last])]
+    ((change,),) = ask(messages.TraceKeys("a", frozenset(), versions, [(0, 1)], "", False))[1]["changes"]
+    assert (change["key"], change["after"]["value"]) == ("a", "1")
+
+
+def write_long(format, sections_count, version):
+    sections = {
+        f"s{at}": {"size": at, "password": "hunter2" if at % 9 == 0 else "", "url": "http://a"}
+        for at in range(sections_count)
+    }
+    sections["s9"]["size"] = version
+    if format == "json":
+        return json.dumps({"app": sections})
+    head, line = {
+        "yaml": ("  {0}:\n", "    {1}: {2}\n"),
+        "toml": ("[{0}]\n", "{1} = {2!r}\n"),
+        "properties": ("", "app.{0}.{1}={2}\n"),
+        "env": ("", "app.{0}.{1}={2}\n"),
+    }[format]
+    texts = (
+        head.format(name) + "".join(line.format(name, *it) for it in each.items()) for name, each in sections.items()
+    )
+    return "app:\n" * (format == "yaml") + "".join(texts)
+
+
+def edit_size(format, old, new):
+    key = "s9.size" if format == "toml" else "app.s9.size"
+    return ask(messages.EditKeys("a", frozenset(), store(old, format), (), [KeyEdit(key, "7")], {}))[1]["changes"]
+
+
+def name_changes(format, old, new):
+    versions = [store(old, format), store(new, format)]
+    return ask(messages.NameChanges("a", frozenset(), *versions, 5))[1]["count"] == 1
+
+
+def mask_both(format, old, new):
+    return "hunter" not in "".join(hide_pair(old, new, format, "a"))
+
+
+def validate(format, old, new):
+    return find_verdict(format, "", new.encode()) == ("fits", "")
+
+
+@pytest.mark.parametrize(
+    ("work", "format"),
+    [
+        (validate, "yaml"),
+        *((work, format) for work in (name_changes, mask_both) for format in WRITERS),
+        *((edit_size, format) for format in WRITERS if format != "env"),
+    ],
+)
+def test_later_version_costs_a_fraction_of_the_first(work, format):
+    versions = [write_long(format, 500, number) for number in range(4)]
+    with pytest.raises(AssertionError, match="more than"):
+        within_steps(100_000, work, format, *versions[:2])
+    assert work(format, *versions[:2])
+    assert within_steps(100_000, work, format, *versions[2:])
+
+
+def test_typed_settings_do_not_parse_ordinary_yaml_in_python(monkeypatch):
+    monkeypatch.delattr(yaml_syntax, "parse_like_spring")
+    assert len(parse(FILLING, "yaml", Budget())[0]) == 200
+
+
+def test_memo_keeps_the_last_results_within_its_budget():
+    memo, computed = Memo(100_000), []
+    for key in [*(each for number in range(30) for each in (number, "often")), 29, 0, "huge", "huge", "often"]:
+        memo.find(key, lambda key=key: computed.append(key) or key, lambda it: 100_000 if it == "huge" else 10_000)
+    assert computed == [0, "often", *range(1, 30), 0, "huge", "huge"]

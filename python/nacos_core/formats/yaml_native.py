@@ -13,11 +13,13 @@ from nacos_core.formats.tree import Node, Spend, Tolerance
 from nacos_core.formats.yaml_builder import build
 
 _DISPUTED: Final = re.compile(
-    r"""[\t\x85\u2028\u2029\ufeff] | \r(?!\n)
-      | \\[/uU]                         # escapes
-      | \n(?:%|---\S|\.\.\.)            # directives and ends of documents
-      | [\n:,\[{-]\ *+[&*!?]            # anchors, aliases, tags and explicit keys
-      | [|>][-+\d]*+\#                  # a comment directly after the head of a block""",
+    r"""[\t\x85\u2028\u2029\ufeff\r\n\\:,\[{|>-]  # a search skips to these characters several times faster
+    (?: (?<=[\t\x85\u2028\u2029\ufeff]) | (?<=\r)(?!\n)
+      | (?<=\\)[/uU]                    # escapes
+      | (?<=\n)(?:%|---\S|\.\.\.)       # directives and ends of documents
+      | (?<=[\n:,\[{-])\ *+[&*!?]       # anchors, aliases, tags and explicit keys
+      | (?<=[|>])[-+\d]*+\#             # a comment directly after the head of a block
+    )""",
     re.VERBOSE,
 )
 _EVENT_STEPS_COUNT: Final = 5

@@ -29,7 +29,7 @@ _PACKAGE: Final = Path(__file__).parents[1]
 _PLATFORMS: Final = "nacos_core.system.platforms"
 _CAUSE: Final = "cause: "
 _LOADER: Final = f"""
-import importlib.util, json, os, sys
+import gc, importlib.util, json, os, sys
 
 def report(kind, error, trace):
     while trace.tb_next:
@@ -55,6 +55,8 @@ class Loader:
 
 sys.meta_path.insert(0, Loader())
 program = importlib.import_module(main)
+gc.freeze()
+gc.set_threshold(20_000)  # a tree has many objects, but no cycles
 if sys.argv[1:]:
     sys.stderr = None  # nobody reads the pipe before the end, so warnings could fill it
     importlib.import_module("{_PLATFORMS}").PLATFORM.confine(int(sys.argv[2]))

@@ -44,9 +44,13 @@ class _Reader:
         self._resolver = Resolver()
         self._counts: dict[Node, int] = {}
         self._trees: dict[Node, object] = {}
+        self._scalars: dict[tuple[str, str, str], Scalar] = {}
+        """By text, style and tag. Most keys and many values occur several times."""
 
     def count(self, node: Node) -> int:
         """Return the number of values in a node once its aliases are expanded."""
+        if not node.children:
+            return 1
         node = node.original
         if node not in self._counts:
             self._counts[node] = 1 + sum(map(self.count, node.children))
@@ -69,15 +73,15 @@ class _Reader:
         own: dict[object, Node] = {}
         for written, value in node.pairs:
             key_node = written.original
-            if type_of(key_node) == "merge":
+            if (key_node.tag or key_node.text == "<<") and type_of(key_node) == "merge":
                 for key, tree in self._list_merged(value.original):
                     entries.setdefault(_identify(key), (key, tree))
                 continue
             key = self._read_scalar(key_node) if key_node.kind == "scalar" else Scalar.of(self._quote(key_node))
-            if _identify(key) in own:
-                raise explain_repeated(self._text, key_node, own[_identify(key)])
-            own[_identify(key)] = key_node
-            entries[_identify(key)] = key, self.read(value)
+            if (identity := _identify(key)) in own:
+                raise explain_repeated(self._text, key_node, own[identity])
+            own[identity] = key_node
+            entries[identity] = key, self.read(value)
         return dict(entries.values())
 
     def _list_merged(self, node: Node) -> list[tuple[Scalar, object]]:
@@ -92,6 +96,12 @@ class _Reader:
 
     def _read_scalar(self, node: Node) -> Scalar:
         """Sets and ordered maps are single values, too."""
+        if node.kind != "scalar":
+            return self._construct(node)
+        spelling = node.text, node.style, node.tag
+        return self._scalars.get(spelling) or self._scalars.setdefault(spelling, self._construct(node))
+
+    def _construct(self, node: Node) -> Scalar:
         is_scalar, type = node.kind == "scalar", type_of(node)
         try:
             spring = node.text if is_scalar and type in _TEXT_TYPES else construct(node)

@@ -46,7 +46,7 @@ class KeyedContent:
         format: str,
         known: Collection[str] = (),
         name: str = "the content",
-        stems: Collection[str] | None = None,
+        stems: frozenset[str] | None = None,
     ) -> None:
         self.stored, self.format, self.known, self.stems = stored, format, known, stems
         self.skipped = () if stems is None else find_index(stored, format).list_skipped(stems)

@@ -1,7 +1,7 @@
 """Chooses the pieces of a content that a question about some keys must read (see ``formats/pieces.py``)."""
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from functools import cached_property, lru_cache, partial
 from typing import Final, NamedTuple
 
@@ -42,6 +42,10 @@ def _read_names(piece: StoredContent) -> _Names | None:
     return _Names(stems, any(outline.conditions), outline.expanded_count)
 
 
+def _ends_with_comment(piece: Piece) -> bool:
+    return piece.text.removesuffix("\n").rpartition("\n")[2].lstrip().startswith(("#", "!"))
+
+
 def _weigh(piece: Piece, names: _Names | None) -> int:
     return 2 * len(piece.text) + sum(100 + len(each) for each in (names.stems if names else ()))
 
@@ -53,42 +57,51 @@ def find_index(stored: StoredContent, format: str) -> Index:
 
 
 class Index:
-    """The keys in each piece of a content. It has no pieces if only a reading of the whole is certain."""
+    """The keys in each piece of a content."""
 
     def __init__(self, stored: StoredContent, format: str) -> None:
-        self._pieces: Sequence[Piece] = ()
-        self._names: list[_Names] = []
-        pieces, expanded_count = cut(stored.content.removeprefix(BOM), format), 0
-        for each in pieces:
-            own = StoredContent(each.text, format, stored.is_template)
-            names = _names.find(own, partial(_read_names, own), partial(_weigh, each))
-            if names is None or (expanded_count := expanded_count + names.expanded_count) > EXPANDED_CHARACTERS_MAX:
-                self._names.clear()
-                return
-            self._names.append(names)
-        self._pieces = pieces
+        self._format, self._is_template = format, stored.is_template
+        self._pieces = cut(stored.content.removeprefix(BOM), format)
 
     def list_skipped(self, stems: Collection[str]) -> tuple[Span, ...]:
         """Return the places without which the keys with these stems are read in the same way."""
-        needed = {at for at, each in enumerate(self._names) if each.has_condition or not each.stems.isdisjoint(stems)}
-        needed |= {at - 1 for at in needed if at}  # it has the comment above a key
-        skipped: list[Span] = []
-        for at, piece in reversed(list(enumerate(self._pieces))):
-            if at in needed:
-                needed.add(piece.opener)
-            elif skipped and skipped[-1][0] == piece.end:
-                skipped[-1] = piece.start, skipped[-1][1]
-            else:
-                skipped.append((piece.start, piece.end))
-        return tuple(reversed(skipped))
+        if not self._names:
+            return ()
+        pending = {at for at, each in enumerate(self._names) if each.has_condition or not each.stems.isdisjoint(stems)}
+        # The piece before may have the comment above a key. In properties, it may also separate two parts of a list.
+        is_parted = self._format == "properties" and len(pending) > 1
+        pending |= {at - 1 for at in pending if at and (is_parted or _ends_with_comment(self._pieces[at - 1]))}
+        needed: set[int] = set()
+        pending = pending or {0}  # JSON needs its root
+        while pending:
+            needed |= pending
+            pending = {each for at in pending for each in self._pieces[at].needs} - needed
+        edges = [0, *(edge for at in sorted(needed) for edge in (self._pieces[at].start, self._pieces[at].end))]
+        spans = zip(edges[::2], [*edges[1::2], self._pieces[-1].end], strict=True)
+        return tuple((start, end) for start, end in spans if start < end)
 
     def find_changed(self, other: Index) -> set[str] | None:
-        """Return the stems of all keys that may differ in another version; None if any key may."""
-        own, others = ({it.text: names for it, names in zip(e._pieces, e._names, strict=True)} for e in (self, other))
-        changed = [own.get(text) or others[text] for text in own.keys() ^ others.keys()]
-        if not (own and others) or any(each.has_condition for each in changed):
+        """Return the stems of all keys that may differ in another version; None if most keys may."""
+        own, others = ({it.text: at for at, it in enumerate(each._pieces)} for each in (self, other))
+        texts = own.keys() ^ others.keys()
+        if len(texts) > len(own.keys() & others.keys()) or not (self._names and other._names):
+            return None
+        changed = [self._names[own[each]] if each in own else other._names[others[each]] for each in texts]
+        if any(each.has_condition for each in changed):
             return None
         return set().union(self._repeated, other._repeated, *(each.stems for each in changed))
+
+    @cached_property
+    def _names(self) -> list[_Names]:
+        """For each piece. The list is empty if only a reading of the whole is certain."""
+        found, expanded_count = list[_Names](), 0
+        for each in self._pieces:
+            own = StoredContent(each.text, self._format, self._is_template)
+            names = _names.find(own, partial(_read_names, own), partial(_weigh, each))
+            if names is None or (expanded_count := expanded_count + names.expanded_count) > EXPANDED_CHARACTERS_MAX:
+                return []
+            found.append(names)
+        return found
 
     @cached_property
     def _repeated(self) -> set[str]:

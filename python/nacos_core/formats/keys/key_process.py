@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.formats.difference import unified
 from nacos_core.formats.keys import messages
 from nacos_core.formats.keys.content import KeyedContent, check_has_keys
@@ -34,12 +35,14 @@ _READ_BYTES: Final = 90
 _AnyQuestion = (
     messages.ListKeys
     | messages.TraceKeys
+    | messages.NameChanges
     | messages.EditKeys
     | messages.RepeatEdits
     | messages.RevertKeys
     | messages.CompareKeys
 )
 
+_NO_CONTENT: Final = KeyedContent(StoredContent("", "properties"), "properties")
 _kept: Final = Memo[KeyedContent](CONTENTS_BYTES_MAX)
 
 
@@ -86,6 +89,18 @@ def _list_keys(asked: messages.ListKeys) -> messages.Listed:
     return messages.Listed(content.format, [found], "", has_revealed)
 
 
+def _list_suspects(asked: Question, one: Stored | None, other: Stored | None) -> set[str] | None:
+    """Return the keys that may differ between two versions, for ``_read``."""
+    return one and other and find_index(*_open(asked, one)).find_changed(find_index(*_open(asked, other)))
+
+
+def _name_changes(asked: messages.NameChanges) -> messages.Named:
+    suspects = _list_suspects(asked, asked.old, asked.new)
+    old, new = _read(asked, asked.old, suspects), _read(asked, asked.new, suspects)
+    keys = new.list_changed(old)
+    return messages.Named([new.describe_change(old, each).key for each in keys[: asked.count_max]], len(keys))
+
+
 class _Tracer:
     """Finds the changes of keys in a series of versions."""
 
@@ -98,22 +113,16 @@ class _Tracer:
         changes: list[list[KeyChange] | None] = []
         for old, new in self._asked.steps:
             try:
-                keys = [self._asked.key] if self._asked.key else self._list_suspects(new, old)
-                changes.append(self._compare(self._read(new, keys), self._read(old, keys)))
+                changes.append(self._compare(*self._read(new, old)))
             except Uncertain:
                 changes.append(None)
         return messages.Traced(changes, self._has_revealed)
 
-    def _list_suspects(self, new: int | None, old: int | None) -> set[str] | None:
-        if old is None or new is None:
-            return None
-        one, other = (find_index(*_open(self._asked, self._asked.versions[each])) for each in (new, old))
-        return one.find_changed(other)
-
-    def _read(self, position: int | None, keys: Iterable[str] | None) -> KeyedContent:
-        if position is None:
-            return KeyedContent(StoredContent("", "properties"), "properties")
-        return _read(self._asked, self._asked.versions[position], keys)
+    def _read(self, *positions: int | None) -> list[KeyedContent]:
+        asked = self._asked
+        versions = [None if each is None else asked.versions[each] for each in positions]
+        keys = [asked.key] if asked.key else _list_suspects(asked, *versions)
+        return [_read(asked, each, keys) if each else _NO_CONTENT for each in versions]
 
     def _compare(self, new: KeyedContent, old: KeyedContent) -> list[KeyChange]:
         wanted, reveals = self._asked.key, self._asked.reveals
@@ -134,7 +143,8 @@ def _edit(asked: messages.EditKeys) -> EditedKeys:
     if not asked.earlier and all(each.value is not None for each in asked.edits):
         keys = [*(each.key for each in asked.edits), *(each.key for each in asked.items)]
         old = _read(asked, asked.version, [*keys, *asked.expected])
-        if old.skipped and all(each in old.settings for each in keys):
+        # The checks of an env file compare a value with all other variables.
+        if old.skipped and old.format != ENV_TYPE and all(each in old.settings for each in keys):
             with suppress(Uncertain):  # the whole content decides that, and explains it
                 return _edit_content(asked, old, [])
     base, earlier = _read(asked, asked.version), list(asked.earlier)
@@ -225,6 +235,8 @@ def _answer(asked: _AnyQuestion) -> msgspec.Struct:
             return _list_keys(asked)
         case messages.TraceKeys():
             return _Tracer(asked).trace()
+        case messages.NameChanges():
+            return _name_changes(asked)
         case messages.EditKeys():
             return _edit(asked)
         case messages.RepeatEdits():

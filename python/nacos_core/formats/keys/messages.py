@@ -66,6 +66,22 @@ class Traced(msgspec.Struct):
     has_revealed: bool
 
 
+class NameChanges(Question):
+    """Asks for ``Named``."""
+
+    old: Stored
+    new: Stored
+    count_max: int
+
+
+class Named(msgspec.Struct):
+    """The keys that differ between two versions."""
+
+    keys: list[str]
+    """The first ones, with masks."""
+    count: int
+
+
 class EditKeys(Question):
     """Asks for ``EditedKeys``."""
 

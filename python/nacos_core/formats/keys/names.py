@@ -22,7 +22,7 @@ class ItemName(NamedTuple):
 
 def split_item(name: str) -> ItemName:
     """Split a name at its first index."""
-    found = _index.search(name)
+    found = "[" in name and _index.search(name)
     return ItemName(name[: found.start()], name[found.start() :]) if found else ItemName(name, "")
 
 
@@ -74,7 +74,7 @@ def relax(name: str) -> str:
 
 def is_condition(name: str) -> bool:
     """Return whether a key selects the profiles for which its document counts."""
-    return relax(name) in _CONDITIONS
+    return name[:1] in "sS-_" and relax(name) in _CONDITIONS
 
 
 def list_sections(name: str) -> list[str]:

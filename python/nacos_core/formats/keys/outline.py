@@ -150,7 +150,7 @@ class Outline[P: Part](ABC):
     """A content that was read. Raises ``Uncertain`` or ``Malformed`` if it does not parse.
 
     Args:
-        skipped: whole lines whose keys it leaves out, from ``focus.Index``. It can then add and remove no key.
+        skipped: places whose keys it leaves out, from ``focus.Index``. It can then add and remove no key.
     """
 
     has_types: ClassVar[bool] = True
@@ -165,7 +165,7 @@ class Outline[P: Part](ABC):
 
     def __init__(self, text: str, replace_references: Callable[[str], str], skipped: Sequence[Span] = ()) -> None:
         self.text, self._replace_references = text, replace_references
-        self.readable = replace_references(_comment_out(text, skipped))
+        self.readable = replace_references(self._blank(skipped))
         """The text that is parsed. Numbers of the same length stand for its references."""
         self.expanded_count = 0
         """Its size with expanded aliases and whole names, if its format has those."""
@@ -317,6 +317,14 @@ class Outline[P: Part](ABC):
             at = max(at, each.end)
         return "".join([*pieces, self.text[at:]])
 
+    def _blank(self, spans: Sequence[Span]) -> str:
+        """Return the text with comments of the same length at some places; for JSON, with spaces."""
+        parts, at, sign = list[str](), 0, "#" if "#" in self.comment_signs else ""
+        for start, end in spans:
+            parts += self.text[at:start], sign.ljust(end - start - 1), "\n"
+            at = end
+        return "".join([*parts, self.text[at:]])
+
     def _add_document(self, parts: Sequence[P]) -> None:
         self.conditions.append([each for each in parts if is_condition(each.name)])
         scope, own = self._spell_scope(self.conditions[-1]), dict[str, Setting[P]]()
@@ -337,15 +345,6 @@ class Outline[P: Part](ABC):
         if len(scope) > _SCOPE_CHARACTERS_MAX:
             raise Uncertain("one of its documents names too many profiles")
         return scope
-
-
-def _comment_out(text: str, spans: Sequence[Span]) -> str:
-    """Return a text in which comments of the same length stand for some lines."""
-    parts, at = list[str](), 0
-    for start, end in spans:
-        parts += text[at:start], "#".ljust(end - start - 1), "\n"
-        at = end
-    return "".join([*parts, text[at:]])
 
 
 def _nest(singles: list[tuple[list[int | str], Single]]) -> Value:

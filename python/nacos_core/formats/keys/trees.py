@@ -209,7 +209,7 @@ class YamlOutline(Outline[TreePart]):
                 value.end,
                 obstacle="it comes from an alias" if is_shared else "",
                 is_vacant=not value.children and (value.kind == "mapping" or value.is_omitted),
-                places=dict(self._list_places(value, item)) if item or value.pairs or value.items else {},
+                places=dict(self._list_places(value, item)) if item or value.children else {},
                 comments=() if is_shared else self._list_comments(key, value),
                 path=path,
                 section_name=section.name,
@@ -217,7 +217,7 @@ class YamlOutline(Outline[TreePart]):
 
     def _has_settings(self, node: Node) -> bool:
         """Return False for a value, and for a mapping that spells a list with keys such as ``"[0]"``."""
-        return not all(names.is_item(key.text) for key, _ in node.pairs)
+        return node.kind == "mapping" and not all(names.is_item(key.text) for key in node.children[::2])
 
     def _list_values(self, node: Node, name: str) -> Iterator[tuple[str, Single]]:
         """Yield the single values with the names that Spring gives them, so that all spellings of a list agree."""
@@ -276,6 +276,8 @@ class YamlOutline(Outline[TreePart]):
 
     def _list_comments(self, key: Node, value: Node) -> list[str]:
         """Return the comments between a key and the end of its value, and those on the first lines of its blocks."""
+        if value.kind == "scalar" and not value.style:  # the frequent case
+            return _comment.findall(self.text, key.end, value.start)
         scalars = [key, *_list_scalars(value)]
         gaps = [(one.end, other.start) for one, other in pairwise(scalars)]
         gaps.append((scalars[-1].end, value.end))

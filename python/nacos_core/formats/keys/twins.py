@@ -12,7 +12,7 @@ _outside_brackets = re.compile(r"(\[[^\]]*+])|[^\[]++")
 
 def fold(name: str) -> str:
     """Return the form in which Spring looks a name up: ``max-size`` is ``maxSize``, but not within brackets."""
-    return _outside_brackets.sub(lambda found: found[1] or relax(found[0]), name)
+    return _outside_brackets.sub(lambda found: found[1] or relax(found[0]), name) if "[" in name else relax(name)
 
 
 def identify(name: str) -> str:

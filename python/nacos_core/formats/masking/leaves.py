@@ -3,7 +3,7 @@
 Every format is read with ``Tolerance.ANY``, in linear time, and without expanding aliases or entities.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Final
 
@@ -28,11 +28,27 @@ _READERS: Final[dict[str, tuple[_Reader, ...]]] = {
 }
 """The formats that are tried for each type. Nothing checks a type by default, so a content may have another one."""
 _GUESSES: Final = (read_json_leaves, read_xml_leaves, guess_property_leaves, read_toml_leaves, read_yaml_leaves)
+_PIECE_READERS: Final[dict[str, _Reader]] = {
+    "yaml": read_yaml_leaves,
+    "json": read_json_leaves,
+    "toml": read_toml_leaves,
+    "properties": read_property_leaves,
+    "env": guess_property_leaves,
+}
 
 
 def read_leaves(text: str, type: str, root: Path = ROOT) -> list[Leaf] | None:
     """Return the leaves in their order, or None if the text does not parse. Without a type, each format is tried."""
-    for read in _READERS.get(type, _GUESSES):
+    return _try_readers(_READERS.get(type, _GUESSES), text, root)
+
+
+def read_piece_leaves(text: str, type: str) -> list[Leaf] | None:
+    """Do the same for a piece. All pieces need one reader: the first that can accept a content that was cut."""
+    return _try_readers([_PIECE_READERS[type]], text, ROOT)
+
+
+def _try_readers(readers: Iterable[_Reader], text: str, root: Path) -> list[Leaf] | None:
+    for read in readers:
         spend(10 + len(text) // 32)
         with suppress(Malformed, Unreadable):
             return read(text, root)

@@ -12,7 +12,7 @@ from nacos_core.formats.masking import effort
 from nacos_core.formats.masking.effort import TooMuchWork, limited, spend
 from nacos_core.formats.masking.known_texts import Reading, Span, find_known, read_all
 from nacos_core.formats.masking.leaf import Leaf
-from nacos_core.formats.masking.leaves import read_leaves
+from nacos_core.formats.masking.leaves import read_leaves, read_piece_leaves
 from nacos_core.formats.masking.roles import PLACEHOLDER, Judged, Ties, are_tied, assign_roles, find_ties
 from nacos_core.formats.masking.secret_names import ROOT, Path, Role, is_secret, is_secret_name
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_text
@@ -132,7 +132,7 @@ def _join_pieces(text: str, type: str) -> list[Secret] | None:
 
 def _search_piece(text: str, type: str, steps_count: int) -> _Searched:
     with limited(steps_count) as budget:
-        leaves = read_leaves(text, type)
+        leaves = read_piece_leaves(text, type)
         judged = assign_roles(leaves or [])
         secrets, ties = _scan_leaves(text, type, judged, 0), None if leaves is None else find_ties(judged)
     return _Searched(secrets, ties, steps_count - budget.steps_count)

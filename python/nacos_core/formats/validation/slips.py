@@ -47,8 +47,10 @@ def _list_odd_lines(format: str, text: str) -> dict[str, int]:
 
 def _find_joined_line(old: str, new: str) -> int:
     """Return the first new line at which a text without quotes begins like a key; 0 if there is none."""
-    new, known = new.removeprefix("\ufeff"), {each[1] for each in _JOINED.finditer(old)}
-    starts = {each.start(1) for each in _JOINED.finditer(new) if each[1] not in known}
+    new = new.removeprefix("\ufeff")
+    joined = list(_JOINED.finditer(new))
+    known = {each[1] for each in _JOINED.finditer(old)} if joined else ()
+    starts = {each.start(1) for each in joined if each[1] not in known}
     found, pending = [], yaml_rules.read(new) if starts else []
     while pending:
         node = pending.pop()

@@ -14,7 +14,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import changes
 from nacos_core.features.webhooks.events import ConfigEvent
 from nacos_core.formats.content_types import find_keyed_format
-from nacos_core.formats.keys.messages import Traced, TraceKeys
+from nacos_core.formats.keys.messages import NameChanges, Named
 from nacos_core.server.context import Context
 from nacos_core.server.key_reader import KeyReader
 
@@ -66,13 +66,13 @@ class Differences:
             return (), 0
         if max(len(old.content), len(new.content)) > changes.COMPARED_BYTES_MAX:
             return (), 0
-        known, versions = self._values.secret_texts(change.namespace), [to_stored(old), to_stored(new)]
-        question = TraceKeys(change.data_id, known, versions, [(0, 1)], key="", reveals=False)
+        known = self._values.secret_texts(change.namespace)
+        question = NameChanges(change.data_id, known, to_stored(old), to_stored(new), NAMED_KEYS_COUNT_MAX)
         try:
-            found = (await self._context.own(KeyReader).ask(question, Traced)).changes[0] or []
+            named = await self._context.own(KeyReader).ask(question, Named)
         except ConfigRefused, NotReady:  # the event counts more than its keys
             return (), 0
-        return tuple(each.key[:_KEY_CHARACTERS_MAX] for each in found[:NAMED_KEYS_COUNT_MAX]), len(found)
+        return tuple(each[:_KEY_CHARACTERS_MAX] for each in named.keys), named.count
 
     async def _compute(self, change: HistoryEvent) -> str:
         size = sum(len(each.content) for each in (change.config, change.updated) if each is not None)

@@ -15,7 +15,7 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.versions import Version, read_version, to_stored
 from nacos_core.features.values.state import Values
 from nacos_core.formats.content_types import find_keyed_format
-from nacos_core.formats.keys.messages import Reverted, RevertKeys, Traced, TraceKeys
+from nacos_core.formats.keys.messages import NameChanges, Named, Reverted, RevertKeys
 from nacos_core.replication.commands import md5
 from nacos_core.results.changes import ChangedItem, ChangeRow
 from nacos_core.server.call import Call
@@ -81,16 +81,15 @@ class _Namer:
         versions = data_id, hash(secrets), *(it._replace(content=md5(it.content).encode()) for it in (old, new))
         if versions not in self._known.names:
             self.left_bytes -= bytes_count
-            question = TraceKeys(data_id, secrets, [old, new], [(0, 1)], key="", reveals=False)
+            question = NameChanges(data_id, secrets, old, new, NAMED_KEYS_COUNT_MAX)
             try:
-                (changes,) = (await self._context.own(KeyReader).ask(question, Traced)).changes
+                named = await self._context.own(KeyReader).ask(question, Named)
             except ConfigRefused:
-                changes = None
+                named = None
             except NotReady:  # the list of changes must work without that process
                 self.left_bytes = 0
                 return None
-            keys = [each.key for each in changes or ()]
-            self._known.remember(versions, None if changes is None else (keys[:NAMED_KEYS_COUNT_MAX], len(keys)))
+            self._known.remember(versions, None if named is None else (named.keys, named.count))
         return self._known.names[versions]
 
 
