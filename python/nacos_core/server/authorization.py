@@ -131,7 +131,16 @@ def check_user(context: Context, request: HttpRequest, user: str) -> None:
 def check_namespace(context: Context, request: Request, namespace: str) -> None:
     """Raise ``Denied`` for users without any permission in a namespace."""
     if not may_enter(context, request, namespace):
-        raise Denied(f"{REFUSED} User '{request.user}' has no right in namespace {namespace}.")
+        sender = "A client without a login" if request.user is None else f"User '{request.user}'"
+        raise Denied(f"{REFUSED} {sender} has no right in namespace {namespace}.")
+
+
+def check_application_in(context: Context, request: Request, namespace: str) -> None:
+    """Do as ``check_namespace``, but only note the lack while applications need no login there."""
+    if not needs_no_login(context, request) or context.hub.access.is_enforced(namespace_of(namespace)):
+        check_namespace(context, request, namespace)
+    elif not may_enter(context, request, namespace):
+        note_need(context, request, f"any permission in {namespace_of(namespace)}", namespace_of(namespace))
 
 
 def may_enter(context: Context, request: Request, namespace: str) -> bool:

@@ -9,6 +9,7 @@ import dns.query
 import pytest
 
 from features.ai.wire.test_ai_registry import Registry
+from nacos_core import AccessDenied, connect
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.commands import Commands
 from support.node_thread import NodeThread
@@ -181,6 +182,21 @@ def test_lock_without_a_login_is_reported(node, accounts):
         asked = {"lockInstance": {"key": "k", "lockType": "NACOS_LOCK"}, "lockOperationEnum": "ACQUIRE"}
         assert client.call("LockOperationRequest", asked, {"app": "job"}).body["result"] is True
     wait_until(lambda: list_refused(accounts) == [("job", "", "", "a valid login")])
+
+
+@pytest.mark.parametrize("mode", ["observe", "console"])
+def test_lock_of_a_namespace_needs_no_login_until_that_is_enforced(node, accounts, commands, mode):
+    def acquire(namespace):
+        with connect(node.url, namespace=namespace) as client, client.locks.hold("job") as lock:
+            return lock.token
+
+    assert acquire("shop")
+    assert "any permission in shop" in commands.run("access", "report").out
+    commands.ok("access", "enforce", "shop", "--yes")
+    restart(node, mode)
+    assert acquire("dev")
+    with pytest.raises(AccessDenied, match="without a login has no right in namespace shop"):
+        acquire("shop")
 
 
 def test_real_refusals_are_listed_and_logged_at_a_limited_rate(node, accounts):

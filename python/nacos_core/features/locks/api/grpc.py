@@ -15,7 +15,7 @@ from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockRe
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.proposals import Result
-from nacos_core.server.authorization import check_any_role, check_namespace, check_not_read_only, is_administrator
+from nacos_core.server.authorization import check_any_role, check_application_in, check_not_read_only, is_administrator
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
 
@@ -230,7 +230,7 @@ def _check_right(call: GrpcCall, lock: Lock) -> None:
     context, request = call.context, call.request
     check_not_read_only(context, request)
     if (namespace := split_key(lock.key or "")[0] or lock.namespace) is not None:
-        check_namespace(context, request, namespace)
+        check_application_in(context, request, namespace)
     else:
         check_any_role(context, request)
 
