@@ -436,7 +436,6 @@ class NodeParts:
             random_bytes=runtime.random_bytes,
             run_in_thread=runtime.run_in_thread,
             open_process=runtime.open_process,
-            dial=runtime.dial,
             objects={},
         )
 

@@ -15,7 +15,7 @@ from nacos_core.server.feature import Feature
 from nacos_core.server.writes import Step
 from nacos_core.system import damage
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
-from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
+from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner
 from nacos_core.system.storage import Storage
 from nacos_core.system.uptime import Uptime
 
@@ -59,8 +59,6 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     """False: subscribers and members get each change of a service at once, as a stopped clock ends no merge time."""
     random_bytes: RandomBytes = os.urandom
     run_in_thread: ThreadRunner = trio.to_thread.run_sync
-    dial: Dial | None = None
-    """Connects to targets of health checks; None: TCP."""
     cpu_seconds: Callable[[], float] = process_cpu_seconds
     """CPU time used so far. It distinguishes a process that was paused from one that was busy."""
     shares_interpreter: bool = False

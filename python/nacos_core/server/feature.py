@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from nacos_core.server.writes import Step
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
-    from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
+    from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner
     from nacos_core.system.stalls import Stalls
     from nacos_core.system.storage import Storage
     from nacos_core.system.supervision import Starter, Supervisor
@@ -94,7 +94,6 @@ class Basis(msgspec.Struct, kw_only=True):
     random_bytes: RandomBytes
     run_in_thread: ThreadRunner
     open_process: OpenProcess
-    dial: Dial | None
     objects: dict[type, object]
     """See ``Context.objects``."""
 

@@ -1,16 +1,12 @@
-"""Services of the operating system that simulations replace: worker threads, processes, connections, random bytes."""
+"""Services of the operating system that simulations replace: worker threads, processes, random bytes."""
 
 from collections.abc import Awaitable, Callable
 from typing import Protocol
 
 import trio
 
-from nacos_core.system.networks import Address
-
 RandomBytes = Callable[[int], bytes]
 """Returns the given number of unpredictable bytes."""
-Dial = Callable[[Address, int], Awaitable[trio.abc.Stream]]
-"""Connects to an address and a port; raises ``OSError``."""
 OpenProcess = Callable[..., Awaitable[trio.Process]]
 """Starts a program like ``trio.lowlevel.open_process``; raises ``OSError``."""
 

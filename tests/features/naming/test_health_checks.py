@@ -37,6 +37,7 @@ class Hosts:
         self.requests: list[bytes] = []
         self.open_count = 0
         self.open_most = 0
+        self.probes_count = 0
 
     async def dial(self, address: Address, port: int) -> trio.abc.Stream:
         self.dialled.append((str(address), port))
@@ -57,6 +58,22 @@ class Hosts:
         self.theirs = theirs
         return ours
 
+    async def probe(self, places, timeout_seconds, report) -> None:
+        async def probe_one(index: int, place) -> None:
+            try:
+                with trio.fail_after(timeout_seconds):
+                    stream = await self.dial(*place)
+            except (OSError, trio.TooSlowError) as error:
+                report(index, error if isinstance(error, OSError) else TimeoutError())
+            else:
+                await stream.aclose()
+                report(index, None)
+
+        self.probes_count += 1
+        async with trio.open_nursery() as nursery:
+            for each in enumerate(places):
+                nursery.start_soon(probe_one, *each)
+
 
 class World:
     """A hub with persistent instances, its log, and the health checks."""
@@ -73,6 +90,7 @@ class World:
             hub=self.hub,
             reach=choose_reach(networks, ["0.0.0.0"], has_proxies=False),
             dial=self.hosts.dial,
+            probe=self.hosts.probe,
             run_in_thread=trio.to_thread.run_sync,
             rng=random.Random(1),
             switches=lambda: self.machine[ClusterSwitches].current,
@@ -335,6 +353,18 @@ def test_number_of_parallel_checks_is_limited(monkeypatch: pytest.MonkeyPatch) -
             await trio.sleep(120)
             assert world.hosts.open_most == 5
             assert {port for _, port in world.hosts.dialled} == set(range(1, 101))
+
+    run(main)
+
+
+def test_checks_that_fall_due_together_share_one_probe() -> None:
+    async def main() -> None:
+        world = World()
+        for port in range(1, 501):
+            world.register(port)
+        async with world.running():
+            await trio.sleep(10)
+        assert len(world.hosts.dialled) > 500 > 5 * world.hosts.probes_count
 
     run(main)
 

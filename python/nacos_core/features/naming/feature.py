@@ -40,7 +40,7 @@ from nacos_core.features.naming.reach import Reach, choose_reach
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.conditions import watch_conditions
 from nacos_core.features.naming.tasks.drain_member import DRAIN
-from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
+from nacos_core.features.naming.tasks.health import HealthChecks
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.list_sizes import ListSizes
@@ -52,6 +52,7 @@ from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.settings import Settings
+from nacos_core.system import ports
 from nacos_core.system.hosts import resolve
 
 
@@ -82,7 +83,8 @@ def _open(host: Host) -> None:
         checks = HealthChecks(
             hub=host.hub,
             reach=reach,
-            dial=host.dial or dial_tcp,
+            dial=ports.dial_tcp,
+            probe=ports.probe_ports,
             run_in_thread=host.run_in_thread,
             rng=random.Random(host.random_bytes(8)),
             switches=lambda: switches.current,

@@ -20,6 +20,7 @@ from nacos_core.features.naming.changes import HealthChecker, InstanceName
 from nacos_core.features.naming.limits import HEALTH_HTTP_HEAD_BYTES_MAX
 from nacos_core.features.naming.switches import IntervalSettings, Switches
 from nacos_core.system.deadlines import Deadlines
+from nacos_core.system.networks import Address, NotAllowed
 
 Key: TypeAlias = tuple[str, str, str, str, int, str]
 """Namespace, group, service, ip, port, cluster."""
@@ -73,6 +74,8 @@ class Watched:
     is_passing: bool
     equal_results_count: int = 0
     """Number of equal results in a row, including the last one."""
+    address: Address | NotAllowed | None = None
+    """Where its checks may connect, once that is known."""
 
 
 _read_targets = msgspec.json.Decoder(list[Target]).decode

@@ -5,6 +5,7 @@ health is written to the log. All nodes therefore show the same health, and a ne
 """
 
 import logging
+import math
 import random
 from collections.abc import Callable
 from typing import Final
@@ -34,9 +35,10 @@ from nacos_core.features.naming.topics import UNCHECKED_COUNT_MAX
 from nacos_core.replication.proposals import Propose, Result
 from nacos_core.results.naming import UncheckedInstance
 from nacos_core.system.networks import Address, NotAllowed
+from nacos_core.system.ports import Dial, Probe
 from nacos_core.system.resources import SHORTAGE, is_shortage
-from nacos_core.system.services import Dial, ThreadRunner
-from nacos_core.system.supervision import Supervisor
+from nacos_core.system.services import ThreadRunner
+from nacos_core.system.supervision import Starter, Supervisor
 
 HEALTH_LOOK_SECONDS: Final = 2.0
 """Interval between scans for instances to check."""
@@ -44,6 +46,8 @@ HEALTH_LOOK_COUNT: Final = 1000
 """Publishers scanned before other tasks run."""
 HEALTH_CHECKS_COUNT_MAX: Final = 256
 """Checks that run in parallel."""
+HEALTH_GATHER_SECONDS: Final = 0.1
+"""Checks that fall due within this time begin together, so that they share their wake-ups."""
 HEALTH_CONNECT_SECONDS: Final = 0.5
 HEALTH_ANSWER_SECONDS: Final = 0.5
 HEALTH_MYSQL_COUNT_MAX: Final = 8
@@ -68,6 +72,7 @@ class HealthChecks:
         hub: Hub,
         reach: Reach,
         dial: Dial,
+        probe: Probe,
         run_in_thread: ThreadRunner,
         rng: random.Random,
         switches: Callable[[], Switches],
@@ -78,13 +83,13 @@ class HealthChecks:
         self._supervisor = supervisor
         self._hub = hub
         self._reach = reach
-        self._dial = dial
+        self._dial, self._probe_ports = dial, probe
         self._run_in_thread = run_in_thread
         self._switches = switches
         self._propose = propose
         self._process_events = process_events
         self._schedule = HealthSchedule(rng.random)
-        self._slots = trio.Semaphore(HEALTH_CHECKS_COUNT_MAX)
+        self._running_count = 0
         self._mysql_slots = trio.Semaphore(HEALTH_MYSQL_COUNT_MAX)
         self._updated = trio.Event()
         self._logged: set[str] = set()
@@ -103,12 +108,34 @@ class HealthChecks:
             nursery.start_soon(self._supervisor.keep_running, "health checks", self._scan)
             checks = self._supervisor.tasks(nursery, "health checks")
             while True:
-                for watched in self._schedule.take_due(trio.current_time(), HEALTH_CHECKS_COUNT_MAX):
-                    await self._slots.acquire()
-                    checks.start_soon(self._check, watched)
+                self._start_due(checks)
+                if self._running_count < HEALTH_CHECKS_COUNT_MAX:
+                    await trio.sleep(HEALTH_GATHER_SECONDS)
                 self._updated = trio.Event()
-                with trio.move_on_at(self._schedule.next_due()):
+                is_full = self._running_count == HEALTH_CHECKS_COUNT_MAX
+                with trio.move_on_at(math.inf if is_full else self._schedule.next_due()):
                     await self._updated.wait()
+
+    def _start_due(self, checks: Starter) -> None:
+        """Start the checks that are due, as far as there is room."""
+        now, is_enabled = trio.current_time(), self._switches().health_check_enabled
+        probed: list[tuple[Watched, Address]] = []
+        for watched in self._schedule.take_due(now, HEALTH_CHECKS_COUNT_MAX - self._running_count):
+            target = watched.target
+            watched.address = watched.address or self._reach.find(target.ip)
+            address = self._find_missing_library(target) or watched.address
+            if isinstance(address, NotAllowed):
+                self._log_once(watched, address.reason)
+            if isinstance(address, NotAllowed) or not is_enabled:
+                self._schedule.reschedule(watched, now)
+                continue
+            self._running_count += 1
+            if self._reach.limit(target.health_checker).type == "TCP" and target.check_port:
+                probed.append((watched, address))
+            else:
+                checks.start_soon(self._check, watched, address)
+        if probed:
+            checks.start_soon(self._probe, probed)
 
     async def _scan(self) -> None:
         """Scan for instances to check, in slices."""
@@ -122,29 +149,42 @@ class HealthChecks:
             self._schedule.finish_scan()
             await trio.sleep(HEALTH_LOOK_SECONDS)
 
-    async def _check(self, watched: Watched) -> None:
+    async def _probe(self, probed: list[tuple[Watched, Address]]) -> None:
+        started, waiting_count = trio.current_time(), len(probed)
+
+        def report(index: int, error: OSError | None) -> None:
+            nonlocal waiting_count
+            waiting_count -= 1
+            self._free(1)
+            self._record(probed[index][0], started, *(_judge_error(error) if error else (CheckResult.PASSED, "")))
+
         try:
-            address, switches = self._find_address(watched.target), self._switches()
-            if isinstance(address, NotAllowed):
-                self._log_once(watched, address.reason)
-            if isinstance(address, NotAllowed) or not switches.health_check_enabled:
-                self._schedule.reschedule(watched, trio.current_time())
-                return
-            started = trio.current_time()
-            verdict, cause = await self._run_check(watched, address)
-            now = trio.current_time()
-            if isinstance(verdict, NotAllowed):
-                self._log_once(watched, verdict.reason)
-                self._schedule.reschedule(watched, now)
-                return
-            self.checks_count += 1
-            self.failures_count += verdict is not CheckResult.PASSED
-            healthy = self._schedule.record_result(watched, verdict, (now - started) * 1000, switches, now)
-            if healthy is not None and switches.auto_change_health_check_enabled:
-                self._change_health(watched, healthy, cause)
+            places = [(address, watched.target.check_port) for watched, address in probed]
+            await self._probe_ports(places, HEALTH_CONNECT_SECONDS, report)
         finally:
-            self._slots.release()
-            self._updated.set()
+            self._free(waiting_count)
+
+    async def _check(self, watched: Watched, address: Address) -> None:
+        try:
+            self._record(watched, trio.current_time(), *await self._run_check(watched, address))
+        finally:
+            self._free(1)
+
+    def _free(self, count: int) -> None:
+        self._running_count -= count
+        self._updated.set()
+
+    def _record(self, watched: Watched, started: float, verdict: CheckResult | NotAllowed, cause: str) -> None:
+        now, switches = trio.current_time(), self._switches()
+        if isinstance(verdict, NotAllowed):
+            self._log_once(watched, verdict.reason)
+            self._schedule.reschedule(watched, now)
+            return
+        self.checks_count += 1
+        self.failures_count += verdict is not CheckResult.PASSED
+        healthy = self._schedule.record_result(watched, verdict, (now - started) * 1000, switches, now)
+        if healthy is not None and switches.auto_change_health_check_enabled:
+            self._change_health(watched, healthy, cause)
 
     async def list_unchecked(self, question: tuple[str, str]) -> list[UncheckedInstance]:
         """Answer ``UNCHECKED``. It scans anew, so that it also has the instances of the last seconds."""
@@ -160,16 +200,16 @@ class HealthChecks:
         return found[:UNCHECKED_COUNT_MAX]
 
     def _explain_unchecked(self, target: Target) -> str:
-        if isinstance(found := self._find_address(target), NotAllowed):
+        if isinstance(found := self._find_missing_library(target) or self._reach.find(target.ip), NotAllowed):
             return found.reason
         type = target.health_checker.type
         is_limited = self._reach.limit(target.health_checker).type != type
         return f"only its port is checked, because {type} checks need a listed network" if is_limited else ""
 
-    def _find_address(self, target: Target) -> Address | NotAllowed:
+    def _find_missing_library(self, target: Target) -> NotAllowed | None:
         if self._reach.limit(target.health_checker).type == "MYSQL" and not is_available():
             return NotAllowed("pymysql is not installed: install nacos-core[mysql]")
-        return self._reach.find(target.ip)
+        return None
 
     async def _run_check(self, watched: Watched, address: Address) -> tuple[CheckResult | NotAllowed, str]:
         """Return the result, and the cause if it is a failure."""
@@ -182,15 +222,11 @@ class HealthChecks:
         with trio.move_on_after(HEALTH_CONNECT_SECONDS) as connecting:
             try:
                 stream = await self._dial(address, port)
-            except ConnectionRefusedError:
-                return CheckResult.FAILED_DEFINITELY, "refused"
             except OSError as error:
-                return NotAllowed(SHORTAGE) if is_shortage(error) else CheckResult.FAILED, "unreachable"
+                return _judge_error(error)
         if connecting.cancelled_caught:
             return CheckResult.FAILED, "unreachable"
         async with stream:
-            if checker.type == "TCP":
-                return CheckResult.PASSED, ""
             host = f"[{address}]:{port}" if address.version == 6 else f"{address}:{port}"
             with trio.move_on_after(HEALTH_ANSWER_SECONDS):
                 status_line = await _read_status_line(stream, http_request(checker, host))
@@ -236,13 +272,8 @@ async def _read_status_line(stream: trio.abc.Stream, request: bytes) -> bytes:
     return received.partition(b"\n")[0]
 
 
-async def dial_tcp(address: Address, port: int) -> trio.abc.Stream:
-    """Connect to an IP address. No name is resolved."""
-    family = trio.socket.AF_INET6 if address.version == 6 else trio.socket.AF_INET
-    socket = trio.socket.socket(family, trio.socket.SOCK_STREAM)
-    try:
-        await socket.connect((str(address), port))
-    except BaseException:
-        socket.close()
-        raise
-    return trio.SocketStream(socket)
+def _judge_error(error: OSError) -> tuple[CheckResult | NotAllowed, str]:
+    """Return the result of a check that got no connection, and its cause."""
+    if isinstance(error, ConnectionRefusedError):
+        return CheckResult.FAILED_DEFINITELY, "refused"
+    return NotAllowed(SHORTAGE) if is_shortage(error) else CheckResult.FAILED, "unreachable"
