@@ -175,7 +175,7 @@ class SeedFolder:
 
     def _read(self, path: Path, file: _File) -> None:
         text = _read_text(path)
-        if path.is_relative_to(file.base):
+        if file.group or path.name in _METADATA:
             self._texts[path] = text
             return
         with located(str(path)):
@@ -429,7 +429,7 @@ def _add(path: Path, namespace: str, base: Path, group: str, found: _Scan) -> No
 def _read_text(path: Path) -> str:
     try:
         with path.open("rb") as file:
-            data = file.read(_BYTES_MAX + 1)
+            data = file.read(min(os.fstat(file.fileno()).st_size, _BYTES_MAX) + 1)
     except OSError as error:
         raise SettingsError(f"cannot read {path}: {error.strerror}") from None
     if len(data) > _BYTES_MAX:

@@ -305,6 +305,8 @@ async def find_hidden_lines(remote: Remote, data_id: str, group: str, stored: St
     with suppress(NotFound):  # Nacos hides nothing
         query = remote.name_config(data_id, group) | {"secrets": "hide"}
         hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
-        if hidden != await run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id):
+        if hidden != stored.content and hidden != await run_sync(
+            hide, stored.content, stored.type or DEFAULT_TYPE, data_id
+        ):
             return set(stored.content.splitlines()) - set(hidden.splitlines())
     return set()

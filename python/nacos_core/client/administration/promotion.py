@@ -1,17 +1,19 @@
 """Compares two namespaces by key, also of two clusters, and plans the copy of chosen keys."""
 
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from nacos_core.client import contexts
 from nacos_core.client.administration import forecasts
+from nacos_core.client.administration.contents import Name, read_most, read_pages
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.one_config import find_hidden_lines, read_stored
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Progress, Terms
+from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
@@ -22,6 +24,7 @@ from nacos_core.common.objections import Objection
 from nacos_core.errors import CasMismatch, SettingsError
 from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
+from nacos_core.formats.keys.content import OPENING
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import MASK, hidden_difference
@@ -86,23 +89,35 @@ class Sides:
 
     async def compare(self, pattern: str, group: str, progress: Progress | None) -> list[ConfigDifference]:
         """Return the configurations that differ in more than comments and layout."""
-        new, old = await _list(self._source, pattern, group), await _list(self._target, pattern, group)
+        sides = self._source, self._target
+        new, old = await run_all(lambda side: _list(side, pattern, group), sides)
         if not (names := sorted(new | old)):
             raise NotFound("neither side has such a configuration, as far as this user may read")
-        found = []
-        for number, name in enumerate(names, 1):
-            if name not in new or name not in old:
-                found.append(ConfigDifference(*name, "missing" if name in new else "extra"))
-            elif (difference := await self._compare_keys(*name)).keys or difference.obstacle:
-                found.append(difference)
-            if progress:
-                progress(number, len(names))
-        return found
+        found = {name: ConfigDifference(*name, "missing" if name in new else "extra") for name in new.keys() ^ old}
+        if equal := {name for name, md5 in new.items() if md5 and md5 == old.get(name)}:
+            equal -= set.symmetric_difference(*await run_all(_list_templates, sides))  # the same text means another
+        unequal = [name for name in names if name not in found and name not in equal]
+        stored = await run_all(lambda side: _read_most(side, unequal), sides)
+        done_count = len(names) - len(unequal)
 
-    async def _compare_keys(self, group: str, data_id: str) -> ConfigDifference:
-        found = ConfigDifference(group, data_id, "different")
+        async def add(name: Name) -> None:
+            nonlocal done_count
+            if (difference := await self._compare_keys(name, *stored)).keys or difference.obstacle:
+                found[name] = difference
+            done_count += 1
+            if progress:
+                progress(done_count, len(names))
+
+        if progress and done_count:
+            progress(done_count, len(names))
+        await run_all(add, unequal)
+        return [found[name] for name in names if name in found]
+
+    async def _compare_keys(self, name: Name, *known: dict[Name, StoredConfig]) -> ConfigDifference:
+        (group, data_id), found = name, ConfigDifference(*name, "different")
         try:
-            new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
+            new = known[0].get(name) or await _read(self._source, data_id, group)
+            old = known[1].get(name) or await _read(self._target, data_id, group)
             if (new.content, new.values) != (old.content, old.values):
                 pair, _ = await self._pair(data_id, group, new, old)
                 found.keys = pair.compare()
@@ -133,11 +148,31 @@ class Sides:
         return await run_sync(Pair, data_id, new, old, known), not known
 
 
-async def _list(remote: Remote, pattern: str, group: str) -> set[tuple[str, str]]:
-    found = {(each.group, each.data_id) async for each, _ in remote.configs.search(data_id=pattern, group=group)}
+async def _list(remote: Remote, pattern: str, group: str) -> dict[Name, str]:
+    """Return the MD5 of each configuration; an empty one if the server does not list it."""
+    found = {(it.group, it.data_id): it.md5 async for it, _ in remote.configs.search(data_id=pattern, group=group)}
     if not found:
         await _require_namespace(remote)
     return found
+
+
+async def _list_templates(remote: Remote) -> set[Name]:
+    found = set[Name]()
+    with suppress(NotFound):  # Nacos has none
+        async for configs, _ in read_pages(remote.admin, remote.namespace, content=OPENING):
+            found |= {name for name, each in configs.items() if _read_version(each["version"]).values}
+    return found
+
+
+async def _read_most(remote: Remote, names: list[Name]) -> dict[Name, StoredConfig]:
+    with suppress(NotFound):  # Nacos has no such pages
+        versions = await read_most(remote.admin, remote.namespace, names)
+        return {name: _read_version(each) for name, each in versions.items()}
+    return {}
+
+
+def _read_version(version: dict[str, Any]) -> StoredConfig:
+    return StoredConfig(version["content"], version["type"], values=bool(version["attributes"]["values"]))
 
 
 async def _read(remote: Remote, data_id: str, group: str) -> StoredConfig:

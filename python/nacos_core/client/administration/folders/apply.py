@@ -340,10 +340,15 @@ async def _check_unchanged(server: AnyServer, found: Plan) -> None:
     by_namespace = defaultdict[str, dict[Key, Current | None]](dict)
     for key, old in (found.unchanged | {step.key: step.old for step in found.steps}).items():
         by_namespace[key[0]][key] = old
-    for _, read in sorted(by_namespace.items()):
-        now = await config_plan.read_configs(server, dict.fromkeys(read, ""))
+    for namespace, read in sorted(by_namespace.items()):
+        listed = await config_plan.list_keys(server, namespace) if found.recognized & read.keys() else {}
+        now = await config_plan.read_configs(server, {key: "" for key in read if key not in found.recognized})
         for key, old in read.items():
-            if (old and old.config) != (now[key].config if key in now else None):
+            if key in found.recognized:
+                has_changed = found.unchanged[key].md5 != listed.get(key)
+            else:
+                has_changed = (old and old.config) != (now[key].config if key in now else None)
+            if has_changed:
                 raise ConfigRefused(f"nothing was applied, because this has changed since it was read: {'/'.join(key)}")
 
 

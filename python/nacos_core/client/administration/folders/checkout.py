@@ -31,7 +31,9 @@ def check_links(folder: SeedFolder) -> None:
     """Raise ``SettingsError`` if a link leaves the repository. A pull request could publish any file of a pipeline."""
     root = folder.path.resolve()
     top = _find_repository(root) or root
-    for path in (*folder.paths.values(), *folder.value_paths.values()):
+    files = {*folder.paths.values(), *folder.value_paths.values()}
+    # Any other file lies where its folder does.
+    for path in sorted({each if each.is_symlink() else each.parent for each in files}):
         target = path.resolve()
         if not target.is_relative_to(top) or ".git" in target.relative_to(top).parts:
             raise SettingsError(f"{path} leads to {target}, which is not one of the files of {top}: copy it instead")

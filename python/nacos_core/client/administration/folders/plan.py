@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.client.administration.contents import read_most
 from nacos_core.client.administration.folders import checkout
 from nacos_core.client.administration.folders import values as config_values
 from nacos_core.client.administration.folders.line_ends import choose_content
@@ -118,6 +119,8 @@ class Plan:
     """Those that were compared."""
     steps: list[Step] = field(default_factory=list)
     unchanged: dict[Key, Current] = field(default_factory=dict)
+    recognized: set[Key] = field(default_factory=set)
+    """Unchanged configurations of which only the listed MD5 was read."""
     counts: dict[str, int] = field(default_factory=dict)
     """Number of configurations in the namespaces that are pruned."""
     new_namespaces: list[str] = field(default_factory=list)
@@ -178,10 +181,13 @@ async def read_configs(server: AnyServer, listed: dict[Key, str]) -> dict[Key, C
     """Return those of these configurations that exist, with all attributes. They are of one namespace."""
     if not listed:
         return {}
-    if server.is_own:
-        found = await server.admin.read_many(VERSION_PATH, [query_of(key) for key in listed])
-        return {key: _read_version(key, each) for key, each in zip(listed, found, strict=True) if each}
     namespace = next(iter(listed))[0]
+    if server.is_own:
+        found = await read_most(server.admin, namespace, [key[1:] for key in listed])
+        rest = [key for key in listed if key[1:] not in found]
+        singles = await server.admin.read_many(VERSION_PATH, [query_of(key) for key in rest])
+        found |= {key[1:]: each for key, each in zip(rest, singles, strict=True) if each}
+        return {key: _read_version(key, found[key[1:]]) for key in listed if key[1:] in found}
     loaded = await configs.load_configs(server, namespace, dict.fromkeys(key[1:] for key in listed))  # type: ignore[arg-type]
     return {(namespace, *each.key): _read_foreign(each, listed[namespace, *each.key]) for each in loaded}
 
@@ -223,7 +229,11 @@ def _read_foreign(config: Config, listed_md5: str) -> Current:
     fields = msgspec.structs.asdict(config) | {"type": stored_type(config.type)}
     if isinstance(config, DecryptedConfig):  # Nacos encrypts the plain text again, with a new key
         return Current(Config(**fields | {"encrypted_data_key": ""}), listed_md5)
-    return Current(Config(**fields), hashlib.md5(config.content.encode(), usedforsecurity=False).hexdigest())
+    return Current(Config(**fields), _md5(config.content))
+
+
+def _md5(content: str) -> str:
+    return hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
 
 
 async def make_plan(
@@ -307,7 +317,18 @@ class _Planner:
     async def _read_needed(self, listed: dict[Key, str], others: list[Key]) -> dict[Key, Current]:
         """Read the configurations that the folder has, and those that are pruned."""
         needed = {*self.folder.paths, *(others if self.prunes else ())}
-        return await read_configs(self.server, {key: md5 for key, md5 in listed.items() if key in needed})
+        known = {key: each for key in needed & listed.keys() if (each := self._recognize(key, listed[key]))}
+        self.plan.recognized |= known.keys()
+        unknown = {key: md5 for key, md5 in listed.items() if key in needed and key not in known}
+        return known | await read_configs(self.server, unknown)
+
+    def _recognize(self, key: Key, listed_md5: str) -> Current | None:
+        """Spare a request to Nacos for a file that sets only its content, if the listed MD5 is that of the content."""
+        if self.server.is_own or key not in self.folder.seeds.configs:  # nacos-core sends revisions, and whole pages
+            return None
+        config = Config(key[1], key[2], self.folder.seeds.configs[key].content, type_of_name(key[2]))
+        is_plain = _list_managed_fields(self.folder, key, config, self.line_ends) == {"content": config.content}
+        return Current(config, listed_md5) if is_plain and _md5(config.content) == listed_md5 else None
 
     def _add_config(self, key: Key, old: Current | None) -> None:
         new = complete(self.server, self.folder, key, old and old.config, self.line_ends)

@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
+from nacos_core.client.administration.contents import read_pages
 from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import run_all
@@ -20,7 +21,6 @@ from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import Action
 from nacos_core.results.values import NamedValue, Preview, ValueUser
 
-_CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 _NAMED_COUNT: Final = 3
 
 
@@ -214,14 +214,10 @@ def name_some(names: list[str]) -> str:
 
 async def find_secret_texts(admin: AdminApi, namespace: str, group: str = "", data_id: str = "") -> dict[Key, set[str]]:
     """Return the secrets in the stored contents whose names contain these. Only the server knows the named ones."""
-    query = {"namespaceId": namespace, "groupName": group, "dataId": data_id, "secrets": "hide"}
     found = {}
-    first: int | None = 0
-    while first is not None:
-        page = await admin.request("GET", _CONTENTS_PATH, query | {"first": str(first)})
-        for each in page["configs"]:
+    async for configs, _ in read_pages(admin, namespace, groupName=group, dataId=data_id, secrets="hide"):
+        for name, each in configs.items():
             units = each["version"]["content"].encode("utf-16-le")
             if texts := {units[2 * start : 2 * end].decode("utf-16-le") for start, end in each["secrets"]}:
-                found[namespace, each["groupName"], each["dataId"]] = texts
-        first = page["next"]
+                found[namespace, *name] = texts
     return found
