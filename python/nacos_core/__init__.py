@@ -49,6 +49,7 @@ Errors; NacosCoreError is the base class of all:
     Unreachable         no server responded to a client; nothing was changed
 """
 
+import gc as _gc
 from importlib import import_module
 from importlib.machinery import PathFinder, SourceFileLoader
 from typing import TYPE_CHECKING, Final
@@ -189,16 +190,27 @@ def __dir__() -> list[str]:
 def _load(name: str) -> object:
     """Import public names on first use: commands for a running server then load no node, and a node loads no client."""
     if (name in _MODULES or name in __all__) and (module := _MODULES.get(name, "errors")):
-        value = getattr(import_module(f"nacos_core.{module}"), name)
+        value = getattr(_import(module), name)
         globals()[name] = value
         return value
     if not name.startswith("__"):  # submodules: programs may use them without an import of their own
         try:
-            return import_module(f"nacos_core.{name}")
+            return _import(name)
         except ModuleNotFoundError as error:
             if error.name != f"nacos_core.{name}":
                 raise
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def _import(module: str) -> object:
+    """Import without collecting garbage. A node creates 100,000 objects, and each collection would find them alive."""
+    was_enabled = _gc.isenabled()
+    _gc.disable()
+    try:
+        return import_module(f"nacos_core.{module}")
+    finally:
+        if was_enabled:
+            _gc.enable()
 
 
 def _has_core() -> bool:

@@ -9,6 +9,7 @@ from functools import cache
 from pathlib import Path
 
 import nacos_core
+from nacos_core.cli.catalog import TOOLS, WITH_TRIO
 from nacos_core.node.features import FEATURES
 
 SOURCE = Path(nacos_core.__file__).parent
@@ -277,6 +278,19 @@ IMPORTED_AT_THE_START = (
     "features.telemetry.tasks.traces",
 )
 """A starting node imports these if its settings need them."""
+
+
+def test_commands_that_hide_trio_cannot_reach_it() -> None:
+    only_under_trio = {SOURCE / "system/helper_programs.py", SOURCE / "client/catching_up.py"}
+    needing = set()
+    for name, module in TOOLS.items():
+        reached, new = set(), {SOURCE.parent / f"{module.replace('.', '/')}.py"}
+        while new:
+            reached |= new
+            new = {each for path in new for each in modules_of(path) if each.exists()} - reached - only_under_trio
+        if any("trio" in imports(path) for path in reached):
+            needing.add(name)
+    assert needing <= WITH_TRIO
 
 
 def test_running_node_has_no_module_left_to_import() -> None:

@@ -68,6 +68,11 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
         return 1
 
 
+def find_tool(arguments: list[str]) -> str:
+    """Return the first word of a command line, behind any options that stand before it."""
+    return next(iter(put_command_first(arguments, TOOLS)), "")
+
+
 def _start(companion: Companion | None, flags: dict[str, object]) -> int:
     if flags.get("version"):
         from nacos_core import __version__

@@ -36,6 +36,8 @@ TOOLS: Final = {
     "webhook": "nacos_core.cli.webhook",
 }
 """Modules of the commands that have their own arguments."""
+WITH_TRIO: Final = frozenset({"cluster", "dev", "migrate", "restore", "webhook"})
+"""The commands that import parts of a node. The others run on asyncio."""
 SECTIONS: Final = {
     "every day": {
         "status": "show what needs attention",

@@ -9,17 +9,19 @@ import nacos_core.testing
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 
-HTTP = {"httpx2", "httpcore2", "http.client", "trio"}
-"""httpx2 imports the others wherever they are installed."""
-HEAVY = {*HTTP, "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "dulwich", "sqlite3"}
+HTTP = {"httpx2", "httpcore2", "http.client"}
+HEAVY = {*HTTP, "trio", "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "dulwich", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "config_folders", "cli.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.cli.config.edit"}
 PROGRAM = """
 import sys
 preloaded = set(sys.modules)  # `make coverage` adds sqlite3
-from nacos_core.cli import main
+import gc
+collections_count = sum(each["collections"] for each in gc.get_stats())
+from nacos_core.__main__ import main
 main()
-print(*set(sys.modules) - preloaded, file=sys.stderr)
+assert sum(each["collections"] for each in gc.get_stats()) <= collections_count + 1, "imports leave no garbage"
+print(*{name for name, module in sys.modules.items() if module} - preloaded, file=sys.stderr)
 """
 
 
@@ -39,3 +41,29 @@ def test_command_in_a_pipe_imports_one_protocol_and_nothing_heavy(words: list[st
         done = subprocess.run(command, env=clean_environment(), capture_output=True, text=True, check=True)
     assert done.stdout, done.stderr
     assert set(done.stderr.split()) & HEAVY <= needed
+
+
+def test_command_that_runs_long_collects_garbage_as_usual() -> None:
+    program = """
+import gc, sys
+from nacos_core.__main__ import main
+usual, sys.argv[1:] = gc.get_threshold(), ["--version"]
+main()
+kept = [[] for _ in range(300_000)]
+assert gc.get_threshold() == usual and not gc.callbacks
+"""
+    subprocess.run([sys.executable, "-c", program], timeout=PATIENCE_S, check=True)
+
+
+@pytest.mark.parametrize("collects", [True, False])
+def test_library_leaves_the_collection_of_its_host_as_it_was(collects: bool) -> None:
+    program = f"""
+import gc
+gc.{"enable" if collects else "disable"}()
+import nacos_core
+runs = []
+gc.callbacks.append(lambda *_: runs.append(1))
+nacos_core.connect
+assert len(runs) <= 4 and gc.isenabled() == {collects} and not gc.get_freeze_count()
+"""
+    subprocess.run([sys.executable, "-c", program], timeout=PATIENCE_S, check=True)
