@@ -9,7 +9,8 @@ from nacos_core.client.http.api import AdminApi
 CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 _CONFIGS_PER_REQUEST: Final = 10
 """A single request costs about as much as this many configurations in a page."""
-_WANTED_COUNT_MIN: Final = 20
+WANTED_COUNT_MIN: Final = 20
+"""Fewer configurations are read one by one, because a page may be far longer than they are."""
 
 type Name = tuple[str, str]
 """Group and data id."""
@@ -32,7 +33,7 @@ async def read_most(admin: AdminApi, namespace: str, names: Collection[Name]) ->
     """
     found: dict[Name, dict[str, Any]] = {}
     wanted = set(names)
-    if len(wanted) >= _WANTED_COUNT_MIN:
+    if len(wanted) >= WANTED_COUNT_MIN:
         groups = {group for group, _ in wanted}
         async with aclosing(read_pages(admin, namespace, groupName="" if len(groups) > 1 else groups.pop())) as pages:
             async for configs, rest_count in pages:

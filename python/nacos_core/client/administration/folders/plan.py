@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from nacos_core.client.administration.contents import read_most
+from nacos_core.client.administration.contents import WANTED_COUNT_MIN, read_most
 from nacos_core.client.administration.folders import checkout
 from nacos_core.client.administration.folders import values as config_values
 from nacos_core.client.administration.folders.line_ends import choose_content
@@ -317,7 +317,8 @@ class _Planner:
     async def _read_needed(self, listed: dict[Key, str], others: list[Key]) -> dict[Key, Current]:
         """Read the configurations that the folder has, and those that are pruned."""
         needed = {*self.folder.paths, *(others if self.prunes else ())}
-        known = {key: each for key in needed & listed.keys() if (each := self._recognize(key, listed[key]))}
+        many = needed & listed.keys() if len(listed) >= WANTED_COUNT_MIN else ()
+        known = {key: each for key in many if (each := self._recognize(key, listed[key]))}
         self.plan.recognized |= known.keys()
         unknown = {key: md5 for key, md5 in listed.items() if key in needed and key not in known}
         return known | await read_configs(self.server, unknown)
