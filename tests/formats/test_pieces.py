@@ -10,7 +10,7 @@ import pytest
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.documents import parse
 from nacos_core.formats import pieces, yaml_syntax
-from nacos_core.formats.keys import key_process, messages
+from nacos_core.formats.keys import content, key_process, messages
 from nacos_core.formats.masking.hiding import hide, hide_pair
 from nacos_core.formats.masking.secret_values import read_secrets
 from nacos_core.formats.memo import Memo
@@ -294,6 +294,16 @@ def test_later_version_costs_a_fraction_of_the_first(work, format):
         within_steps(100_000, work, format, *versions[:2])
     assert work(format, *versions[:2])
     assert within_steps(100_000, work, format, *versions[2:])
+
+
+def test_edit_of_a_content_without_pieces_reads_each_version_once(monkeypatch):
+    texts, read = [], content.read_outline
+    monkeypatch.setattr(content, "read_outline", lambda stored, *rest: texts.append(stored) or read(stored, *rest))
+    text = f"a: &a 1\nb: *a\n{FILLING}"
+    for value in "78":
+        question = messages.EditKeys("a", frozenset(), store(text, "yaml"), (), [KeyEdit("filling-1", value)], {})
+        text = ask(question)[1]["content"]
+    assert len(texts) == 3
 
 
 def test_typed_settings_do_not_parse_ordinary_yaml_in_python(monkeypatch):

@@ -32,10 +32,10 @@ class Memo[Result]:
         self._kept, self._bytes_count = {}, 0
 
     def _evict(self) -> None:
-        """Free a quarter. This counts anew, because two threads may have computed the same result."""
-        entries = self._kept.copy().items()
+        """Free a quarter, but keep the last result. Count anew: two threads may have computed the same one."""
+        entries = list(self._kept.copy().items())
         self._bytes_count = sum(weight for _, (_, weight) in entries)
-        for key, (_, weight) in entries:
+        for key, (_, weight) in entries[:-1]:
             if self._bytes_count <= self._bytes_max * 3 // 4:
                 return
             self._kept.pop(key, None)

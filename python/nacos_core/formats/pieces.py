@@ -75,12 +75,8 @@ class Piece(NamedTuple):
 
 def cut(text: str, format: str) -> Sequence[Piece]:
     """Return the pieces, which cover the text. Return none if it must be read as a whole."""
-    return _cut(text, format) if may_cut(text, format) else ()
-
-
-def may_cut(text: str, format: str) -> bool:
-    """Return whether a text has a format and a length that are cut."""
-    return format in _CUTTERS and _is_long(0, len(text)) and len(text) <= CUT_CHARACTERS_MAX
+    is_worth = format in _CUTTERS and _is_long(0, len(text)) and len(text) <= CUT_CHARACTERS_MAX
+    return _cut(text, format) if is_worth else ()
 
 
 @lru_cache(4)  # the keys and the secrets of two versions need the same pieces

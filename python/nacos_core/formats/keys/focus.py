@@ -63,6 +63,11 @@ class Index:
         self._format, self._is_template = format, stored.is_template
         self._pieces = cut(stored.content.removeprefix(BOM), format)
 
+    @property
+    def has_pieces(self) -> bool:
+        """Whether its pieces can be read alone."""
+        return bool(self._names)
+
     def list_skipped(self, stems: Collection[str]) -> tuple[Span, ...]:
         """Return the places without which the keys with these stems are read in the same way."""
         if not self._names:

@@ -24,13 +24,12 @@ from nacos_core.formats.keys.typed import to_json
 from nacos_core.formats.masking.hiding import hide_found
 from nacos_core.formats.memo import Memo
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
-from nacos_core.formats.pieces import may_cut
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
 from nacos_core.system.platforms import PLATFORM
 
-CONTENTS_BYTES_MAX: Final = 24 * 1024 * 1024
+CONTENTS_BYTES_MAX: Final = 16 * 1024 * 1024
 """Memory for the contents that stay read. The result of a change is often the base of the next."""
-_READ_BYTES: Final = 90
+_READ_BYTES: Final = 60
 """The memory for a character that was read by key."""
 _AnyQuestion = (
     messages.ListKeys
@@ -43,7 +42,7 @@ _AnyQuestion = (
 )
 
 _NO_CONTENT: Final = KeyedContent(StoredContent("", "properties"), "properties")
-_kept: Final = Memo[KeyedContent](CONTENTS_BYTES_MAX)
+_kept: Final = Memo[KeyedContent | None](CONTENTS_BYTES_MAX)
 
 
 def _open(asked: Question, version: Stored) -> tuple[StoredContent, str]:
@@ -62,14 +61,23 @@ def _open(asked: Question, version: Stored) -> tuple[StoredContent, str]:
 def _read(asked: Question, version: Stored, keys: Iterable[str] | None = None) -> KeyedContent:
     """Return a version that has at least these keys in all their spellings; by default, all keys."""
     stored, format = _open(asked, version)
-    stems = None if keys is None or not may_cut(stored.content, format) else frozenset(map(find_stem, keys))
-    read = partial(KeyedContent, stored, format, asked.known, stems=stems)
-    return _kept.find((stored, format, asked.known, stems), read, _weigh)
+    return _read_stems(stored, format, asked.known, None if keys is None else frozenset(map(find_stem, keys)))
 
 
-def _weigh(content: KeyedContent) -> int:
-    count, skipped_count = len(content.stored.content), sum(end - start for start, end in content.skipped)
-    return _READ_BYTES * (count - skipped_count) + 4 * skipped_count + sum(map(len, content.known))
+def _read_stems(
+    stored: StoredContent, format: str, known: frozenset[str], stems: frozenset[str] | None
+) -> KeyedContent:
+    def read() -> KeyedContent | None:
+        is_possible = stems is None or find_index(stored, format).has_pieces
+        return KeyedContent(stored, format, known, stems=stems) if is_possible else None
+
+    found = _kept.find((stored, format, known, stems), read, partial(_weigh, stored, known))
+    return found or _read_stems(stored, format, known, None)
+
+
+def _weigh(stored: StoredContent, known: frozenset[str], content: KeyedContent | None) -> int:
+    read_count = len(stored.content) - sum(end - start for start, end in content.skipped) if content else 0
+    return _READ_BYTES * read_count + 3 * len(stored.content) + sum(map(len, known))
 
 
 def _list_keys(asked: messages.ListKeys) -> messages.Listed:
@@ -140,11 +148,11 @@ class _Tracer:
 
 
 def _edit(asked: messages.EditKeys) -> EditedKeys:
-    if not asked.earlier and all(each.value is not None for each in asked.edits):
+    is_env = choose_format(asked.data_id, asked.version.type) == ENV_TYPE  # its checks need all variables
+    if not (asked.earlier or is_env) and all(each.value is not None for each in asked.edits):
         keys = [*(each.key for each in asked.edits), *(each.key for each in asked.items)]
         old = _read(asked, asked.version, [*keys, *asked.expected])
-        # The checks of an env file compare a value with all other variables.
-        if old.skipped and old.format != ENV_TYPE and all(each in old.settings for each in keys):
+        if old.skipped and all(each in old.settings for each in keys):
             with suppress(Uncertain):  # the whole content decides that, and explains it
                 return _edit_content(asked, old, [])
     base, earlier = _read(asked, asked.version), list(asked.earlier)
@@ -168,7 +176,7 @@ def _edit_content(asked: messages.EditKeys, old: KeyedContent, earlier: list[Key
         return answer
     if unexpected:
         return EditedKeys("", unexpected=unexpected)
-    _kept.find((new.stored, new.format, asked.known, new.stems), lambda: new, _weigh)
+    _kept.find((new.stored, new.format, asked.known, new.stems), lambda: new, partial(_weigh, new.stored, asked.known))
     answer.changes = [new.describe_change(old, each) for each in changed]
     names = f"{asked.data_id} before", f"{asked.data_id} after"
     answer.difference = unified(*hide_found(old.outline.text, new.outline.text, old.secrets, new.secrets), *names)
