@@ -11,6 +11,7 @@ import trio
 
 import nacos_core
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
+from nacos_core.system import helper_programs
 from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter, find_sources
 
 SOURCE = Path(nacos_core.__file__).parent
@@ -72,3 +73,14 @@ def test_kept_process_logs_why_it_has_ended(caplog):
     trio.run(ask)
     assert "ended with code 1: ValidationError in nacos_core.formats.keys.key_process, line " in caplog.text
     assert "horse-battery" not in caplog.text
+
+
+def test_compiled_form_counts_only_while_its_source_is_installed(tmp_path, monkeypatch):
+    monkeypatch.setattr(helper_programs, "_PACKAGE", tmp_path / "nacos_core")
+    monkeypatch.setattr(helper_programs, "_is_package", lambda module: False)  # its cache must stay right
+    path = tmp_path / "replaced_program.py"
+    path.write_text("def main(): print(1, main.__code__.co_filename)")
+    program = HelperProgram("replaced_program", "the test")
+    assert trio.run(program.run, b"").stdout.decode().split(maxsplit=1)[1].strip() == str(path)
+    path.write_text("def main(): print(2)")
+    assert trio.run(program.run, b"").stdout.split() == [b"1", b"replaced_program"]

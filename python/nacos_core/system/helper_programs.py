@@ -2,6 +2,7 @@
 
 A program is a module with a function ``main``. Its process may start months after its node, when another version is
 installed. So the node reads the sources at its start, and the process imports them from the first line of its input.
+It takes the compiled form of a module from the disk only if the source there is still the same.
 
 The client starts programs too, also where trio is not installed.
 """
@@ -29,7 +30,7 @@ _PACKAGE: Final = Path(__file__).parents[1]
 _PLATFORMS: Final = "nacos_core.system.platforms"
 _CAUSE: Final = "cause: "
 _LOADER: Final = f"""
-import gc, importlib.util, json, os, sys
+import gc, importlib.machinery, importlib.util, json, os, sys
 
 def report(kind, error, trace):
     while trace.tb_next:
@@ -39,7 +40,7 @@ def report(kind, error, trace):
     os.write(2, f"\\n{_CAUSE}{{kind.__name__}} in {{place}}{{text}}\\n".encode(errors="replace"))
 
 sys.excepthook = report
-main, sources = json.loads(sys.stdin.buffer.readline())
+main, sources, folder = json.loads(sys.stdin.buffer.readline())
 
 class Loader:
     def find_spec(self, name, path, target=None):
@@ -51,7 +52,16 @@ class Loader:
         return None
 
     def exec_module(self, module):
-        exec(compile(sources.get(module.__name__, ""), module.__name__, "exec"), vars(module))
+        name, source = module.__name__, sources.get(module.__name__, "")
+        exec(load_compiled(name, source) or compile(source, name, "exec"), vars(module))
+
+def load_compiled(name, source):
+    installed = importlib.machinery.SourceFileLoader(name, os.path.join(folder, *name.split(".")) + ".py")
+    try:
+        code = installed.get_code(name)
+        return code if installed.get_source(name) == source else None
+    except Exception:  # another version is installed, or none
+        return None
 
 sys.meta_path.insert(0, Loader())
 program = importlib.import_module(main)
@@ -156,7 +166,7 @@ async def _kill(process: trio.Process) -> None:
 
 @cache
 def _encode_sources(module: str) -> bytes:
-    return msgspec.json.encode((module, find_sources(module))) + b"\n"
+    return msgspec.json.encode((module, find_sources(module), str(_PACKAGE.parent))) + b"\n"
 
 
 def find_sources(module: str) -> dict[str, str]:
