@@ -76,9 +76,9 @@ def test_first_permission_does_not_reuse_a_role(guarded: NodeProcess, accounts: 
     page.get_by_role("link", name=user).click(timeout=PATIENCE_S * 1000)
     page.get_by_role("button", name="Grant permission").click()
     page.get_by_role("dialog").get_by_role("button", name="Grant permission").click()
-    expect(page.get_by_role("dialog")).to_have_count(0)
+    expect(page.get_by_role("region", name=f"Role {user}-2")).to_be_visible()
     found = permissions(guarded, accounts)
-    assert (user in found, found[f"{user}-2"]) == (False, [{"resource": ":*:*", "action": "r"}])
+    assert (found[user], found[f"{user}-2"]) == ([], [{"resource": ":*:*", "action": "r"}])
 
 
 def test_user_changes_the_own_password(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
@@ -86,12 +86,21 @@ def test_user_changes_the_own_password(guarded: NodeProcess, accounts: Accounts,
     accounts.add(user)
     page = open_view("password", guarded)
     enter(page, user, f"password of {user}")
+    page.get_by_label("Present password").fill("not this one")
     for trivial in ("1", "a short", "12345678", "aaaaaaaaaaaa", "Password123!", "qwertyuiop12", f"{user}2026"):
         page.get_by_label("New password").fill(trivial)
         expect(page.get_by_text("at least 8 characters" if len(trivial) < 8 else "easy to guess")).to_be_visible()
         expect(page.get_by_role("button", name="Change password")).to_be_disabled()
     page.get_by_label("New password").fill("another tune")
+    page.get_by_label("Repeat it").fill("another tone")
+    expect(page.get_by_text("The two passwords differ.")).to_be_visible()
+    expect(page.get_by_role("button", name="Change password")).to_be_disabled()
+    page.get_by_label("Repeat it").fill("another tune")
     page.get_by_role("button", name="Change password").click()
+    expect(page.get_by_text("The present password is wrong.")).to_be_visible()
+    assert log_in(guarded.port, user, f"password of {user}")
+    page.get_by_label("Present password").fill(f"password of {user}")
+    page.keyboard.press("Enter")
     expect(page.get_by_text(f"The password of {user} is changed")).to_be_visible(timeout=PATIENCE_S * 1000)
     assert log_in(guarded.port, user, "another tune")
 
@@ -104,7 +113,8 @@ def test_access_token_is_shown_once_and_revoked(guarded: NodeProcess, accounts: 
     dialog = page.get_by_role("dialog")
     expect(dialog.locator("input").first).to_be_focused()
     page.keyboard.type(name)
-    dialog.get_by_label("Role").fill("ROLE_READ_ALL")
+    dialog.get_by_label("Role").select_option("ROLE_READ_ALL")
+    expect(dialog).to_contain_text("Reads everything")
     assert accessibility_errors(page) == []
     page.keyboard.press("Tab")
     dialog.get_by_role("button", name="Create").press("Enter")
@@ -173,6 +183,7 @@ def test_reading_role_sees_all_views_without_buttons_for_changes(
     enter(page, user, "x")
     views = {
         "accounts": "Users and permissions",
+        "roles": "Roles",
         "tokens": "Access tokens",
         "refusals": "Access report",
         "audit": "Audit log",
@@ -191,6 +202,7 @@ def test_reading_role_sees_all_views_without_buttons_for_changes(
         assert accessibility_errors(page) == []
     page.goto(f"http://{guarded.address}/nacos/ui/account?user={user}")
     expect(page.get_by_role("heading", name=user)).to_be_visible()
+    expect(page.get_by_text("Reads everything")).to_be_visible()
     expect(page.get_by_role("main").get_by_role("button", name=changes)).to_have_count(0)
 
 
@@ -214,7 +226,7 @@ def test_user_is_disabled_and_logout_ends_the_session(guarded, accounts, open_vi
     accounts.do("PUT", "role/networks", role=f"role-{user}", networks="10.0.0.0/8")
     page = open_view(f"account?user={user}", guarded)
     enter(page, "nacos", ADMINISTRATOR_PASSWORD)
-    expect(page.get_by_text("Only from 10.0.0.0/8")).to_be_visible()
+    expect(page.get_by_role("definition").filter(has_text="10.0.0.0/8")).to_be_visible()
     page.get_by_role("button", name="Disable").click()
     page.get_by_role("dialog").get_by_role("button", name="Disable").click()
     expect(page.get_by_role("button", name="Enable")).to_be_visible()

@@ -1,5 +1,6 @@
 """The view of the cluster: members, leadership and charts."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -76,6 +77,8 @@ def test_lost_majority_looks_worse_than_a_lost_member(cluster: ClusterProcess, o
     second.kill()
     expect(troubles.get_by_role("paragraph").first).to_contain_text("Outage")
     expect(troubles).not_to_have_css("color", amber)
+    expect(page.get_by_text("This needs a majority of the members.")).to_have_count(3)
+    expect(page.get_by_role("button", name=re.compile("Make leader|Remove"), disabled=False)).to_have_count(0)
     assert accessibility_errors(page) == []
     page.get_by_role("link", name="Overview").click()
     lines = page.get_by_role("region", name="Troubles of the cluster").get_by_role("listitem")
@@ -155,8 +158,17 @@ def test_members_are_shown_in_their_sites(sites: ClusterProcess, open_view: Open
     expect(page.get_by_text("Without a vote")).to_have_count(0)
     assert accessibility_errors(page) == []
 
+    editor = open_view("namespaces?edit=*", standby)
+    editor.get_by_role("dialog").get_by_label("Name").fill("from-standby")
+    editor.keyboard.press("Enter")
+    expect(editor.get_by_role("link", name="from-standby")).to_be_visible()
+
     primary.kill()
     expect(shown.last).to_contain_text("Lagcut off for", timeout=WITHIN_MS)
+    editor.get_by_role("link", name="Overview").click()
+    expect(editor.get_by_role("region", name="Troubles of the cluster")).to_contain_text("Outage")
+    expect(editor.get_by_text("All is well")).to_have_count(0)
+    expect(page.get_by_role("button", name="Remove", disabled=False)).to_have_count(0)
     page.get_by_role("button", name="切换到中文").click()
     expect(page.get_by_role("region", name="站点 a")).to_contain_text("落后已断开")
 

@@ -45,7 +45,8 @@ def test_quota_of_a_group_is_set(node: NodeProcess, open_view: OpenView) -> None
     page = open_view("quotas")
     page.get_by_role("button", name="New quota").click()
     dialog = page.get_by_role("dialog")
-    for label, text in (("Namespace", "public"), ("Group", group), ("Number of configurations", "20")):
+    dialog.get_by_label("Namespace").select_option("public")  # a list, so that no id is mistyped
+    for label, text in (("Group", group), ("Number of configurations", "20")):
         dialog.get_by_label(label).fill(text)
     dialog.get_by_role("button", name="Save").click()
     expect(page.get_by_text("0 / 20", exact=True)).to_be_visible()

@@ -42,7 +42,7 @@ def test_rollout_is_started_paused_and_taken_back(node: NodeProcess, open_view: 
         card = page.get_by_role("article", name=re.compile(name))
         expect(card.get_by_text("1 without their version")).to_be_visible()
         card.get_by_role("button", name="Pause").click()
-        expect(card.get_by_role("status")).to_have_text("Paused")
+        expect(card.get_by_role("status")).to_have_text("Paused · 100 %")
         assert accessibility_errors(page) == []
     expect(card.get_by_text("1 of 1 addresses disconnected (10.9.0.1)")).to_be_visible(timeout=PATIENCE_S * 1000)
     expect(card.get_by_role("status")).to_have_text("Taken back")

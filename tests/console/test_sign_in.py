@@ -51,6 +51,8 @@ def test_user_signs_in_and_returns_to_the_same_view(federated: NodeProcess, page
     expect(page).to_have_url(re.compile(r"/nacos/ui/audit\?user=ann$"))
     expect(page.get_by_role("button", name="Log out oidc ann")).to_be_visible()
     expect(page.get_by_role("link", name="Your password")).to_have_count(0)
+    page.get_by_role("link", name="Roles").click()
+    expect(page.get_by_role("region", name="Role ROLE_ADMIN")).to_contain_text("Groups of the sign-inadmins")
 
 
 def test_user_without_a_mapped_group_learns_why(federated: NodeProcess, page: Page) -> None:

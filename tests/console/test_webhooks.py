@@ -2,10 +2,14 @@
 
 import pytest
 from playwright.sync_api import expect
+from standardwebhooks import Webhook
 
 from console.conftest import accessibility_errors
 from support.node_process import NodeProcess
+from support.reviews import User
 from support.webhook_receiver import Receiver
+
+PATH = "/nacos/v3/admin/core/webhook"
 
 
 @pytest.fixture(scope="module")
@@ -42,3 +46,30 @@ def test_webhook_is_added_tested_changed_and_removed(open_view, sender) -> None:
         page.get_by_role("button", name="Remove pipeline").click()
         page.get_by_role("button", name="Remove", exact=True).click()
         expect(page.get_by_text("There are no webhooks yet")).to_be_visible()
+
+
+def test_chat_that_becomes_standard_gets_a_secret_that_signs(open_view, sender) -> None:
+    with Receiver() as receiver:
+        first = User(sender.port, "").do("POST", PATH, name="chat", url=receiver.url, format="slack")["secret"]
+        page = open_view("webhooks", sender)
+        page.get_by_role("button", name="Change chat").click()
+        page.get_by_label("Format").select_option("standard")
+        page.get_by_role("button", name="Save").click()
+        secret = page.get_by_label("Secret", exact=True).inner_text()
+        page.get_by_role("button", name="Done").click()
+        page.get_by_role("button", name="Test chat").click()
+        (request,) = receiver.wait(1)
+        assert secret != first
+        assert Webhook(secret).verify(request.body, request.headers)["type"] == "webhook.test"
+
+
+def test_hanging_receiver_is_waited_for_visibly(open_view, sender) -> None:
+    with Receiver() as receiver:
+        receiver.may_answer.clear()
+        User(sender.port, "").do("POST", PATH, name="silent", url=receiver.url)
+        page = open_view("webhooks", sender)
+        page.get_by_role("button", name="Test silent").click()
+        expect(page.get_by_text("Waiting for the receiver")).to_be_visible()
+        receiver.may_answer.set()
+        expect(page.get_by_text("silent has accepted the test event")).to_be_visible()
+        expect(page.get_by_text("Waiting for the receiver")).to_have_count(0)

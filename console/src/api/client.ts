@@ -237,7 +237,8 @@ export const api = {
   ): Promise<Data<P, "post">> {
     return (await read(await send("POST", path, { body: encode(filters as object), signal }, true))) as Data<P, "post">;
   },
-  async post<P extends PathsWith<"post">>(
+  /** Only for logins. Writes go through `WriteDialog`. */
+  async post<P extends `/nacos/v3/auth/${"user/login" | "user/logout" | "oidc/token"}`>(
     path: P,
     form: FormOf<Operation<P, "post">>,
     init: RequestInit = {},
@@ -257,14 +258,5 @@ export const api = {
     const body = new FormData();
     body.append("file", file);
     return (await read(await send("POST", `${path}?${encode(query)}`, { body }))) as Data<P, "post">;
-  },
-  async put<P extends PathsWith<"put">>(path: P, form: FormOf<Operation<P, "put">>): Promise<Data<P, "put">> {
-    return (await read(await send("PUT", path, { body: encode(form as object) }))) as Data<P, "put">;
-  },
-  async delete<P extends PathsWith<"delete">>(
-    path: P,
-    query: QueryOf<Operation<P, "delete">>,
-  ): Promise<Data<P, "delete">> {
-    return (await read(await send("DELETE", `${path}?${encode(query ?? {})}`))) as Data<P, "delete">;
   },
 };

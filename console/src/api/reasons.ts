@@ -14,11 +14,15 @@ const REASONS: Record<string, Text> = {
   "field-unfit": ["“{field}” is too long, or has characters that are not allowed.", "“{field}”过长，或含有不允许的字符。"],
   "lock-moved": ["The holder has changed in the meantime. Look at the list again.", "在此期间，锁的持有者已变更。请重新查看列表。"],
   "missing-value": ["{name} refers to the value {value}, which {namespace} does not have or share.", "{name} 引用了变量 {value}，但 {namespace} 中不存在或未共享该变量。"],
+  "name-not-plain": ["A name has up to 64 letters, digits, dots, hyphens and underscores.", "名称最多 64 个字符，只能包含字母、数字、点、连字符和下划线。"],
+  "name-unfit": ["A name has up to {count} characters, and no spaces.", "名称最多 {count} 个字符，且不能包含空格。"],
+  "no-namespace": ["There is no namespace {name}.", "命名空间 {name} 不存在。"],
   "not-renewable": [
     "This request was computed from a version that has changed. Withdraw it, and make the change again.",
     "此申请所依据的版本已被修改。请撤回此申请，并重新提交变更。",
   ],
   "outdated": ["Somebody has changed this in the meantime.", "在此期间，此内容已被他人修改。"],
+  "password-short": ["This server asks for a password of at least {count} characters.", "此服务器要求密码至少包含 {count} 个字符。"],
   "rolling-out": [
     "{id} rolls out {name}, which cannot be changed until then. Wait for its end, or abort it.",
     "{id} 正在分批发布 {name}，结束前无法修改。请等待其结束，或将其中止。",
@@ -26,6 +30,7 @@ const REASONS: Record<string, Text> = {
   "stale": ["The base of this request has changed. {author} must renew it.", "此申请的基准已变，{author} 需更新基准。"],
   "time-unfit": ["Choose a time in the future, within a year.", "请选择未来一年之内的时间。"],
   "unchanged": ["This would change nothing.", "此操作不会带来任何更改。"],
+  "unknown-event": ["There is no event {name}.", "事件 {name} 不存在。"],
   "value-in-use": ["{name} still uses this value. Remove the reference first.", "{name} 仍在使用此变量。请先删除该引用。"],
   "version-exists": ["The version {version} exists, and never changes. Choose a new number.", "版本 {version} 已存在且不可修改。请使用新的版本号。"],
 };

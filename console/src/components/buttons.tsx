@@ -9,12 +9,14 @@ interface ActionProps {
   icon?: IconName;
   kind?: "primary" | "danger";
   isDisabled?: boolean;
+  /** Enter in a field of its form presses it. */
+  type?: "submit";
   /** Errors of the action are shown as a message. The button is disabled while it runs. */
   onClick: () => unknown;
 }
 
 /** A button whose action may take a while. */
-export function ActionButton({ text, icon, kind, isDisabled, onClick }: ActionProps) {
+export function ActionButton({ text, icon, kind, type, isDisabled, onClick }: ActionProps) {
   const [isRunning, setIsRunning] = useState(false);
   const run = async () => {
     setIsRunning(true);
@@ -28,7 +30,7 @@ export function ActionButton({ text, icon, kind, isDisabled, onClick }: ActionPr
     }
   };
   return (
-    <button type="button" class={kind} disabled={isDisabled || isRunning} aria-busy={isRunning} onClick={run}>
+    <button type={type ?? "button"} class={kind} disabled={isDisabled || isRunning} aria-busy={isRunning} onClick={run}>
       {icon && <Icon name={icon} />}
       {text}
     </button>

@@ -39,6 +39,7 @@ type ObjectionCode = Literal[
     "overtaken",
     "has-listeners",
     "cuts-off",
+    "last-serving",
     "omits-files",
     "not-atomic",
     "loses-attributes",

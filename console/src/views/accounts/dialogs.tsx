@@ -1,123 +1,94 @@
 /** Dialogs that change users, roles and permissions. Each calls `onDone` after its change. */
 
-import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, DEFAULT_NAMESPACE } from "../../address";
-import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog } from "../../components/dialog";
+import { write } from "../../api/writes";
 import { SelectField, TextField } from "../../components/fields";
 import { session } from "../../session";
-import { ACTIONS, type Kind, resourceOf } from "./permissions";
+import { WriteDialog } from "../publish/dialog";
+import { ACTIONS, ADMIN, type Kind, PERMISSION, ROLE, type Role, resourceOf, rightsOf, USER, type User } from "./permissions";
 import { NewPasswordField, weaknessOf } from "./strength";
 import { t } from "./texts";
 
-interface FormProps {
-  title: string;
-  action: string;
-  isComplete: boolean;
+interface Props {
   onClose: () => void;
-  onSubmit: () => Promise<void>;
-  children: ComponentChildren;
+  onDone: (name: string) => unknown;
 }
 
-function FormDialog({ title, action, isComplete, onClose, onSubmit, children }: FormProps) {
-  const submit = <ActionButton text={action} kind="primary" isDisabled={!isComplete} onClick={onSubmit} />;
-  return (
-    <Dialog title={title} onClose={onClose} actions={submit}>
-      {children}
-    </Dialog>
-  );
-}
-
-export function NewUser({ onClose, onDone }: { onClose: () => void; onDone: (name: string) => void }) {
-  const [username, setUsername] = useState("");
+/** The dialog for a new user, or for the password of `user`. */
+export function Password({ user, onClose, onDone }: Props & { user?: string }) {
+  const [username, setUsername] = useState(user ?? "");
   const [password, setPassword] = useState("");
-  const create = async () => {
-    await api.post("/nacos/v3/auth/user", { username, password });
-    onDone(username);
-  };
+  const chosen = user ? write.put(USER, { username, newPassword: password }) : write.post(USER, { username, password });
   return (
-    <FormDialog
-      title={t("newUser")}
-      action={t("create")}
-      isComplete={Boolean(username) && !weaknessOf(password, username)}
+    <WriteDialog
+      title={user ? t("passwordFor", { name: user }) : t("newUser")}
+      action={t(user ? "changePassword" : "create")}
+      write={username && !weaknessOf(password, username) ? chosen : undefined}
       onClose={onClose}
-      onSubmit={create}
+      onDone={() => onDone(username)}
     >
-      <TextField label={t("name")} value={username} onInput={setUsername} hasFocus />
-      <NewPasswordField label={t("password")} username={username} value={password} onInput={setPassword} />
-    </FormDialog>
+      {user ? <p>{t("passwordText")}</p> : <TextField label={t("name")} value={username} onInput={setUsername} hasFocus />}
+      <NewPasswordField label={t(user ? "newPassword" : "password")} username={username} value={password} onInput={setPassword} />
+    </WriteDialog>
   );
 }
 
-interface UserDialogProps {
-  username: string;
-  onClose: () => void;
-  onDone: () => void;
-}
-
-export function NewPassword({ username, onClose, onDone }: UserDialogProps) {
-  const [newPassword, setNewPassword] = useState("");
-  const change = async () => {
-    await api.put("/nacos/v3/auth/user", { username, newPassword });
-    onDone();
-  };
+/** Offers the roles that exist, and says what the chosen one allows. `none` names the empty choice. */
+export function RoleField({ roles, none, value, onInput }: { roles: readonly Role[]; none: string; value: string; onInput: (role: string) => void }) {
+  const chosen = roles.find((each) => each.role === value);
+  const options = [{ value: "", text: none }, ...roles.map(({ role }) => ({ value: role, text: role }))];
   return (
-    <FormDialog
-      title={t("passwordFor", { name: username })}
-      action={t("changePassword")}
-      isComplete={!weaknessOf(newPassword, username)}
-      onClose={onClose}
-      onSubmit={change}
-    >
-      <NewPasswordField
-        label={t("newPassword")}
-        username={username}
-        help={t("passwordText")}
-        value={newPassword}
-        onInput={setNewPassword}
-      />
-    </FormDialog>
+    <>
+      <SelectField label={t("role")} help={chosen && (rightsOf(chosen) || t("roleEmpty"))} options={options} value={value} onInput={onInput} />
+      {value === ADMIN && <p class="notice bad">{t("administratorText")}</p>}
+    </>
   );
 }
 
-export function GiveRole({ username, roles, onClose, onDone }: UserDialogProps & { roles: readonly string[] }) {
+export function GiveRole({ user, roles, reload, onClose, onDone }: Props & { user: User; roles: readonly Role[]; reload: () => void }) {
   const [role, setRole] = useState("");
-  const give = async () => {
-    await api.post("/nacos/v3/auth/role", { role, username });
-    onDone();
-  };
   return (
-    <FormDialog title={t("giveRole")} action={t("giveRole")} isComplete={Boolean(role)} onClose={onClose} onSubmit={give}>
-      <TextField label={t("role")} help={t("giveRoleHelp")} value={role} onInput={setRole} suggestions={roles} />
-    </FormDialog>
+    <WriteDialog
+      title={t("giveRole")}
+      action={t("giveRole")}
+      write={role ? write.post(ROLE, { role, username: user.username }) : undefined}
+      isRisky={role === ADMIN}
+      onOutdated={reload}
+      onClose={onClose}
+      onDone={() => onDone(role)}
+    >
+      <RoleField roles={roles.filter((each) => !user.roles.includes(each.role))} none="–" value={role} onInput={setRole} />
+    </WriteDialog>
   );
 }
 
-interface GrantProps extends UserDialogProps {
-  role: string;
-  /** The user does not have this role yet. */
-  isNewRole: boolean;
-  /** Other users with this role. */
-  others: readonly string[];
+/** Return the names of all who have a role. */
+export function holdersOf({ users, tokens, groups }: Role): string[] {
+  return [...users, ...tokens.map((name) => t("tokenNamed", { name })), ...groups.map((name) => t("groupNamed", { name }))];
 }
 
-export function Grant({ username, role, isNewRole, others, onClose, onDone }: GrantProps) {
+/** Grants a permission to a role. Without one it creates a role, whose name is `newName` at first. */
+export function Grant({ of, newName = "", reload, onClose, onDone }: Props & { of?: Role; newName?: string; reload: () => void }) {
+  const [role, setRole] = useState(of?.role ?? newName);
   const [namespace, setNamespace] = useState<string>(DEFAULT_NAMESPACE);
   const [kind, setKind] = useState<Kind>("*");
   const [group, setGroup] = useState("");
   const [name, setName] = useState("");
   const [action, setAction] = useState("r");
-  const grant = async () => {
-    if (isNewRole) await api.post("/nacos/v3/auth/role", { role, username });
-    await api.post("/nacos/v3/auth/permission", { role, resource: resourceOf(namespace, group, kind, name), action });
-    onDone();
-  };
+  const grant = write.post(PERMISSION, { role, resource: resourceOf(namespace, group, kind, name), action, createRole: !of });
   const namespaces = (session.value?.namespaces ?? []).map((each) => ({ value: each.namespace, text: each.name }));
   return (
-    <FormDialog title={t("grantTitle", { role })} action={t("grant")} isComplete onClose={onClose} onSubmit={grant}>
+    <WriteDialog
+      title={of ? t("grantTitle", { role }) : t("newRole")}
+      action={t("grant")}
+      write={role ? grant : undefined}
+      onOutdated={reload}
+      onClose={onClose}
+      onDone={() => onDone(role)}
+    >
       <div class="form">
+        {!of && <TextField label={t("role")} value={role} onInput={setRole} isCode />}
         <SelectField
           label={t("action")}
           value={action}
@@ -155,7 +126,7 @@ export function Grant({ username, role, isNewRole, others, onClose, onDone }: Gr
         )}
         {kind !== "*" && <TextField label={t("name")} help={t("nameHelp")} value={name} onInput={setName} isCode />}
       </div>
-      {others.length > 0 && <p class="notice">{t("grantShared", { users: others.join(", ") })}</p>}
-    </FormDialog>
+      {of && holdersOf(of).length > 1 && <p class="notice">{t("grantShared", { users: holdersOf(of).join(", ") })}</p>}
+    </WriteDialog>
   );
 }

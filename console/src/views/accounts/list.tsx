@@ -2,9 +2,8 @@
 
 import { useState } from "preact/hooks";
 import { href, open, queryValue, setQuery } from "../../address";
-import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
-import { Empty, Show, useData } from "../../components/data";
+import { Empty, Show } from "../../components/data";
 import { toast } from "../../components/dialog";
 import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -12,12 +11,12 @@ import { lastUseColumn, useAccountDetails } from "../../components/last_use";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, isLoggedIn } from "../../session";
-import { NewUser } from "./dialogs";
-import { type Accounts, permissionsOf, summarize, type User } from "./permissions";
+import { Password } from "./dialogs";
+import { type Accounts, rightsOfUser, type User, useAccounts } from "./permissions";
 import { t } from "./texts";
 
 export default function AccountsView() {
-  const accounts = useData((signal) => api.get("/nacos/v3/console/accounts", {}, signal), []);
+  const accounts = useAccounts();
   const [isCreating, setIsCreating] = useState(false);
   const create = (name: string) => {
     toast(t("created", { name }));
@@ -34,7 +33,7 @@ export default function AccountsView() {
       </header>
       {!isLoggedIn.value && <p class="notice">{t("authOff")}</p>}
       <Show of={accounts}>{(found) => <Users accounts={found} />}</Show>
-      {isCreating && <NewUser onClose={() => setIsCreating(false)} onDone={create} />}
+      {isCreating && <Password onClose={() => setIsCreating(false)} onDone={create} />}
     </div>
   );
 }
@@ -44,8 +43,7 @@ function Users({ accounts }: { accounts: Accounts }) {
   const part = queryValue("name");
   const found = accounts.users.filter((each) => each.username.toLowerCase().includes(part.toLowerCase()));
   const rows = useLocalRows(found, (each) => each.username, part);
-  const summary = (user: User) =>
-    user.isAdministrator ? t("everything") : summarize(permissionsOf(user, accounts.roles));
+  const summary = (user: User) => rightsOfUser(user, accounts.roles);
   return (
     <>
       <Filters count={found.length}>
@@ -63,7 +61,7 @@ function Users({ accounts }: { accounts: Accounts }) {
             width: "minmax(110px, 1fr)",
             cell: (each) => (
               <>
-                {each.username} {details?.disabledUsers.includes(each.username) && <span class="tag bad">{t("disabled")}</span>}
+                {each.username} {each.isDisabled && <span class="tag bad">{t("disabled")}</span>}
               </>
             ),
             isSortable: true,

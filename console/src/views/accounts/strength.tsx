@@ -39,16 +39,15 @@ interface Props {
   username: string;
   value: string;
   onInput: (value: string) => void;
-  help?: string;
 }
 
-export function NewPasswordField({ label, username, value, onInput, help }: Props) {
+export function NewPasswordField({ label, username, value, onInput }: Props) {
   return (
     <TextField
       label={label}
       type="password"
       autocomplete="new-password"
-      help={help ?? t("passwordShort", { count: LENGTH_MIN })}
+      help={t("passwordShort", { count: LENGTH_MIN })}
       error={value ? weaknessOf(value, username) : undefined}
       value={value}
       onInput={onInput}

@@ -5,6 +5,7 @@ import { href } from "../../address";
 import { api } from "../../api/client";
 import { Show, useData } from "../../components/data";
 import { Difference } from "../../components/editor";
+import { type Fact, Facts } from "../../components/facts";
 import { Comparison } from "../configs/comparison";
 import { loadDifference } from "../history/differences";
 import { Operation } from "../history/operation";
@@ -132,7 +133,7 @@ function Value({ change, item: { namespaceId, name, operation } }: { change: Cha
 function Instance({ item: { namespaceId: namespace, groupName: group, name, instance } }: { item: Item }) {
   const word = (value: boolean | number | null) =>
     value === null ? t("asRegistered") : typeof value === "number" ? String(value) : t(value ? "online" : "offline");
-  const facts = instance && [
+  const facts: Fact[] | null = instance && [
     [t("address"), `${instance.ip}:${instance.port} (${instance.clusterName})`],
     [t("state"), instance.enabled?.map(word).join(" → ")],
     [t("weight"), instance.weight?.map(word).join(" → ")],
@@ -140,7 +141,7 @@ function Instance({ item: { namespaceId: namespace, groupName: group, name, inst
   ];
   return (
     <>
-      <dl class="details">{facts?.filter(([, text]) => text).map(([title, text]) => [<dt>{title}</dt>, <dd>{text}</dd>])}</dl>
+      <Facts lines={facts ?? []} />
       <a href={href("service", { namespace, group, name })}>{t("service")}</a>
     </>
   );

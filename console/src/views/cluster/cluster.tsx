@@ -1,11 +1,13 @@
 /** Members of the cluster, and charts of the node that serves this page. */
 
 import { api, type Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
-import { confirm, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { formatBytes, formatNumber } from "../../components/numbers";
 import { isAdministrator } from "../../session";
+import { confirmWrite } from "../publish/dialog";
 import { Charts } from "./charts";
 import { Encryption, type EncryptionStatus } from "./encryption";
 import { problemsOfSites, Site, type Sites, StandbyLag } from "./sites";
@@ -140,24 +142,19 @@ function MemberCard({ member, cluster, sites, encryption, isAnyEncrypted, reload
   const needsVote = !member.site || member.site === sites?.primary;
   const Heading = member.site ? "h3" : "h2";
 
+  const voters = cluster.members.filter((each) => each.part === "voter");
+  const hasMajority = voters.some((each) => each.isLeader) && 2 * voters.filter((each) => each.state === "UP").length > voters.length;
+
   const lead = async () => {
-    const question = { title: t("makeLeaderTitle", { address }), text: t("makeLeaderText"), action: t("makeLeader") };
-    if (!(await confirm(question))) return;
-    await api.post("/nacos/v3/admin/core/raft/transfer", { member: member.nodeId });
-    toast(t("transferred", { address }));
+    const question = { title: t("makeLeaderTitle", { address }), children: t("makeLeaderText"), action: t("makeLeader") };
+    const transfer = write.post("/nacos/v3/admin/core/raft/transfer", { member: member.nodeId });
+    if (await confirmWrite({ ...question, write: transfer })) toast(t("transferred", { address }));
     reload();
   };
   const remove = async () => {
-    const question = {
-      title: t("removeTitle", { address }),
-      text: t("removeText"),
-      action: t("remove"),
-      isDangerous: true,
-      typed: address,
-    };
-    if (!(await confirm(question))) return;
-    await api.delete("/nacos/v3/admin/core/cluster/member", { member: member.nodeId });
-    toast(t("removed", { address }));
+    const question = { title: t("removeTitle", { address }), children: t("removeText"), action: t("remove"), isDangerous: true, typed: address };
+    const removal = write.delete("/nacos/v3/admin/core/cluster/member", { member: member.nodeId });
+    if (await confirmWrite({ ...question, write: removal })) toast(t("removed", { address }));
     reload();
   };
 
@@ -204,9 +201,10 @@ function MemberCard({ member, cluster, sites, encryption, isAnyEncrypted, reload
       {!isOnly && (
         <footer>
           {isAdministrator() && !member.isLeader && member.part === "voter" && member.state === "UP" && (
-            <ActionButton text={t("makeLeader")} onClick={lead} />
+            <ActionButton text={t("makeLeader")} isDisabled={!hasMajority} onClick={lead} />
           )}
-          {isAdministrator() && <ActionButton text={t("remove")} kind="danger" onClick={remove} />}
+          {isAdministrator() && <ActionButton text={t("remove")} kind="danger" isDisabled={!hasMajority} onClick={remove} />}
+          {isAdministrator() && !hasMajority && <small>{t("needsMajority")}</small>}
           {member.isThis && <small>{t("thisNode")}</small>}
         </footer>
       )}

@@ -45,6 +45,7 @@ export const t = textsOf({
   ],
   makeLeaderTitle: ["Make {address} the leader?", "将 {address} 设为领导者？"],
   memory: ["Memory", "内存"],
+  needsMajority: ["This needs a majority of the members.", "此操作需要多数成员在线。"],
   notEncrypted: ["Not encrypted", "未加密"],
   notReady: ["This node is not ready yet: {reason}", "该节点尚未就绪：{reason}"],
   now: ["now", "现在"],

@@ -3,21 +3,24 @@
 import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, DEFAULT_NAMESPACE, href, open, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
-import { confirm, Dialog, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { SearchField, TextField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { formatNumber } from "../../components/numbers";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, isLoggedIn, loadSession } from "../../session";
+import { confirmWrite, WriteDialog } from "../publish/dialog";
 import { type Protection, ProtectionDialog } from "./protection";
 import { t } from "./texts";
 
 type Usage = Data<"/nacos/v3/console/core/namespace/usage">;
 type Namespace = Usage["namespaces"][number];
 
+const PATH = "/nacos/v3/console/core/namespace";
 /** Value in the address while a new one is created. No namespace can have this id. */
 const NEW = "*";
 
@@ -51,6 +54,7 @@ export default function NamespacesView() {
         <ProtectionDialog
           namespaceId={guarded}
           protection={protections.data.find((each) => each.namespaceId === guarded)}
+          reload={protections.reload}
           onClose={close}
           onDone={finish}
         />
@@ -155,42 +159,24 @@ function Editor({ namespace, onClose, onDone }: EditorProps) {
   const [description, setDescription] = useState(namespace?.description ?? "");
   const isFixed = namespace?.namespace === DEFAULT_NAMESPACE || !isAdministrator();
   const isCreated = namespace?.isCreated ?? false;
-
-  const save = async () => {
-    const texts = { namespaceName: name, namespaceDesc: description };
-    if (isCreated) await api.put("/nacos/v3/console/core/namespace", { namespaceId: id, ...texts });
-    else await api.post("/nacos/v3/console/core/namespace", { customNamespaceId: id, ...texts });
-    onDone(t(isCreated ? "saved" : "created", { name }));
-  };
-  const remove = async () => {
-    if (!namespace) return;
-    const { configs, services } = namespace;
-    const question = {
-      title: t("removeTitle", { name: namespace.name }),
-      namespace: id,
-      text: t("removeText", { configs, services }),
-      action: t("remove"),
-      isDangerous: true,
-      typed: namespace.name,
-    };
+  const texts = { namespaceName: name, namespaceDesc: description };
+  const chosen = isCreated ? write.put(PATH, { namespaceId: id, ...texts }) : write.post(PATH, { customNamespaceId: id, ...texts });
+  const remove = async ({ name: typed, configs, services }: Namespace) => {
+    const question = { title: t("removeTitle", { name: typed }), children: t("removeText", { configs, services }), action: t("remove"), typed };
     onClose();
-    if (!(await confirm(question))) return open("namespaces", { edit: id });
-    await api.delete("/nacos/v3/console/core/namespace", { namespaceId: id });
-    onDone(t("removed", { name: namespace.name }));
+    const made = await confirmWrite({ ...question, namespace: id, isDangerous: true, write: write.delete(PATH, { namespaceId: id }) });
+    if (made) onDone(t("removed", { name: typed }));
+    else open("namespaces", { edit: id });
   };
-
   return (
-    <Dialog
+    <WriteDialog
       title={namespace?.name ?? t("newNamespace")}
+      action={t(isCreated ? "save" : "create")}
+      write={name && !isFixed ? chosen : undefined}
+      isReadOnly={isFixed}
+      otherAction={namespace?.isCreated && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={() => remove(namespace)} />}
       onClose={onClose}
-      actions={
-        !isFixed && (
-          <>
-            {isCreated && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
-            <ActionButton text={t(isCreated ? "save" : "create")} kind="primary" isDisabled={!name} onClick={save} />
-          </>
-        )
-      }
+      onDone={() => onDone(t(isCreated ? "saved" : "created", { name }))}
     >
       <TextField label={t("name")} value={name} onInput={setName} isDisabled={isFixed} />
       <TextField
@@ -202,6 +188,6 @@ function Editor({ namespace, onClose, onDone }: EditorProps) {
         isCode
       />
       <TextField label={t("description")} value={description} onInput={setDescription} isDisabled={isFixed} />
-    </Dialog>
+    </WriteDialog>
   );
 }

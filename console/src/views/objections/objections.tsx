@@ -15,6 +15,7 @@ const TEXTS = {
   "file-name": "fileName",
   "has-listeners": "hasListeners",
   "invalid-syntax": "invalidSyntax",
+  "last-serving": "lastServing",
   "loses-keys": "losesKeys",
   "not-atomic": "notAtomic",
   "omits-files": "omitsFiles",

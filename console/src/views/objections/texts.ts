@@ -15,6 +15,10 @@ export const t = textsOf({
   fileName: ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
   hasListeners: ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
   invalidSyntax: ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  lastServing: [
+    "No other instance of {name} is serving. Calls to this service will fail.",
+    "{name} 没有其他可用实例，对该服务的调用将会失败。",
+  ],
   losesKeys: ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
   notAtomic: [
     "This is too large to be written all or nothing, so a failure could stop it halfway.",

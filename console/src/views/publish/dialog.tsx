@@ -46,6 +46,10 @@ interface WriteProps<Result> extends Question<Result> {
   /** The children show a warning. The button then has another text and colour, and Cancel has the focus. */
   isRisky?: boolean;
   isDisabled?: boolean;
+  /** The user may only look, so it has no buttons. */
+  isReadOnly?: boolean;
+  /** A button for another write, such as Delete. */
+  otherAction?: ComponentChildren;
   isWide?: boolean;
   /** Remarks that go with the write. Like the reason, they have no effect, so typing them does not end the forecast. */
   note?: { comment?: string };
@@ -166,6 +170,7 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
         )}
         <div class="line" ref={buttons}>
           {(isRisky || !hasReason) && <ActionButton text={t("cancel")} onClick={onClose} />}
+          {props.otherAction}
           {canOverride && <ActionButton text={t("override")} kind="danger" isDisabled={isDisabled("override") || isLater} onClick={send("override")} />}
           {guarded !== undefined && <ActionButton text={t("saveDraft")} isDisabled={isDisabled("draft")} onClick={send("draft")} />}
           <ActionButton
@@ -181,7 +186,7 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
   );
   const body = typeof children === "function" ? picture && children(picture) : children;
   return (
-    <Dialog title={title} namespace={namespace} isWide={Boolean(props.isWide)} onClose={onClose} actions={footer} takesEnter={!hasReason}>
+    <Dialog title={title} namespace={namespace} isWide={Boolean(props.isWide)} onClose={onClose} actions={!props.isReadOnly && footer} takesEnter={!hasReason}>
       {body}
       {typed !== undefined && <TextField label={t("typeToConfirm", { text: typed })} value={entered} onInput={setEntered} />}
     </Dialog>

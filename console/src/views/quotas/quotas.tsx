@@ -3,14 +3,16 @@
 import { useState } from "preact/hooks";
 import { href, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
-import { Dialog, toast } from "../../components/dialog";
-import { TextField } from "../../components/fields";
+import { toast } from "../../components/dialog";
+import { SelectField, TextField } from "../../components/fields";
 import { formatBytes, formatNumber } from "../../components/numbers";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
-import { isAdministrator, session } from "../../session";
+import { isAdministrator, namespaceName, session } from "../../session";
+import { WriteDialog } from "../publish/dialog";
 import { t } from "./texts";
 
 type Overview = Data<"/nacos/v3/console/cs/quotas">;
@@ -43,7 +45,7 @@ export default function QuotasView() {
         )}
       </header>
       <Show of={overview}>{(found) => <Quotas overview={found} />}</Show>
-      {(isNew || chosen) && <Editor quota={isNew ? undefined : chosen} onClose={close} onDone={finish} />}
+      {(isNew || chosen) && <Editor known={overview.data?.quotas ?? []} quota={isNew ? undefined : chosen} onClose={close} onDone={finish} />}
     </div>
   );
 }
@@ -65,7 +67,7 @@ function Quotas({ overview }: { overview: Overview }) {
             name: "namespace",
             title: t("namespace"),
             width: "minmax(90px, 2fr)",
-            cell: (each) => nameOf(each.namespace),
+            cell: (each) => namespaceName(each.namespace),
             isSortable: true,
           },
           {
@@ -103,10 +105,6 @@ function Quotas({ overview }: { overview: Overview }) {
   );
 }
 
-function nameOf(namespace: string): string {
-  return session.value?.namespaces.find((each) => each.namespace === namespace)?.name ?? namespace;
-}
-
 function Usage({ quota: { usage, countMax } }: { quota: Quota }) {
   const text = t("usage", { usage, max: countMax });
   return (
@@ -122,43 +120,33 @@ function Usage({ quota: { usage, countMax } }: { quota: Quota }) {
 interface EditorProps {
   /** Undefined: for a namespace or group without one. */
   quota: Quota | undefined;
+  known: readonly Quota[];
   onClose: () => void;
   onDone: () => void;
 }
 
-function Editor({ quota, onClose, onDone }: EditorProps) {
+function Editor({ quota, known, onClose, onDone }: EditorProps) {
   const [namespace, setNamespace] = useState(quota?.namespace ?? "");
   const [group, setGroup] = useState(quota?.group ?? "");
   const [count, setCount] = useState(quota?.ownCountMax ? String(quota.ownCountMax) : "");
   const [size, setSize] = useState(quota?.ownBytesMax ? String(quota.ownBytesMax / KB) : "");
   const isFixed = !isAdministrator();
-  const save = async () => {
-    await api.post("/nacos/v3/admin/cs/capacity", {
-      namespaceId: namespace,
-      groupName: group,
-      quota: Number(count), // 0 restores the default
-      maxSize: Math.round(Number(size) * KB),
-    });
-    onDone();
-  };
+  const limits = { quota: Number(count), maxSize: Math.round(Number(size) * KB) }; // 0 restores the default
+  const isValid = Object.values(limits).every((each) => Number.isInteger(each) && each >= 0);
+  // Clients may use a namespace that nobody has created. The overview has those.
+  const ids = new Set(["", ...(session.value?.namespaces ?? []).map((each) => each.namespace), ...known.map((each) => each.namespace)]);
   return (
-    <Dialog
-      title={quota ? [nameOf(quota.namespace), quota.group].filter(Boolean).join(" / ") : t("newQuota")}
-      namespace={quota?.namespace || undefined}
+    <WriteDialog
+      title={quota ? [namespaceName(quota.namespace), quota.group].filter(Boolean).join(" / ") : t("newQuota")}
+      namespace={quota?.namespace || []}
+      write={namespace && isValid && !isFixed ? write.post("/nacos/v3/admin/cs/capacity", { namespaceId: namespace, groupName: group, ...limits }) : undefined}
+      isReadOnly={isFixed}
       onClose={onClose}
-      actions={
-        !isFixed && <ActionButton text={t("save")} kind="primary" isDisabled={!namespace} onClick={save} />
-      }
+      onDone={onDone}
     >
       {!quota && (
         <>
-          <TextField
-            label={t("namespace")}
-            value={namespace}
-            onInput={setNamespace}
-            suggestions={(session.value?.namespaces ?? []).map((each) => each.namespace)}
-            isCode
-          />
+          <SelectField label={t("namespace")} value={namespace} onInput={setNamespace} options={[...ids].map((value) => ({ value, text: namespaceName(value) || "–" }))} />
           <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />
         </>
       )}
@@ -178,6 +166,6 @@ function Editor({ quota, onClose, onDone }: EditorProps) {
         onInput={setSize}
         isDisabled={isFixed}
       />
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -18,7 +18,6 @@ export const t = textsOf({
     "目前仅统计配置数量。使用 --config-quota on 启动节点后，配额才会生效。",
   ],
   own: ["own quota", "单独设置"],
-  save: ["Save", "保存"],
   saved: ["The quota is saved", "配额已保存"],
   source: ["Source", "来源"],
   title: ["Quotas", "配额"],

@@ -1,17 +1,20 @@
-/** One request with its difference. It is never updated unasked, because an approval is for the shown revision. */
+/** One request with its difference. Its state follows. An approval is for the revision that the user has read. */
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { href, open } from "../../address";
 import { api, type Data } from "../../api/client";
 import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
+import { type Fact, Facts } from "../../components/facts";
 import { TextField } from "../../components/fields";
 import { NamespaceTag } from "../../components/namespace";
-import { fullTime } from "../../components/time";
+import { formatDuration, fullTime } from "../../components/time";
 import { isAdministrator, may, session } from "../../session";
 import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
+import { CHANGE } from "../changes/changes";
+import { State } from "../changes/tags";
 import { HiddenNotice } from "../gray/notice";
 import { ForecastNotice, useForecast } from "../meetings/forecast";
 import { WriteDialog, writeAtOnce } from "../publish/dialog";
@@ -24,7 +27,6 @@ type Shown = Data<typeof PATH>;
 type Request = Shown["request"];
 type Step = "approve" | "reject" | "withdraw" | "schedule";
 
-const TONES = { "draft": "", "open": "", "scheduled": "good", "applied": "good", "rejected": "bad", "withdrawn": "" };
 const ACTIONS = {
   publish: "publish",
   remove: "remove",
@@ -40,10 +42,6 @@ const ACTIONS = {
 } as const;
 /** Characters that are invisible, or change the direction of the text around them. */
 const UNSEEN = /[^\P{C}\t]|[\u2028\u2029]/gu;
-
-function State({ request: { state, isStale } }: { request: Request }) {
-  return <span class={`tag ${isStale ? "warn" : TONES[state]}`}>{t(isStale ? "stale" : state)}</span>;
-}
 
 export function RequestView({ id }: { id: number }) {
   return (
@@ -76,7 +74,11 @@ export function RequestDifferences({ id, hasSummary = false }: { id: number; has
   );
 }
 
-function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }: { shown: Shown; reload: () => void }) {
+function Summary({ shown: { request, changes, notes, whyNotReviewer, plan }, reload }: { shown: Shown; reload: () => void }) {
+  const change = useData((signal) => api.get(CHANGE, { id: request.changeId }, signal), [request], { refreshSeconds: 2 }).data?.change;
+  // A new revision of a pending request must not replace the difference that the user is reading.
+  const isOver = change && change.state !== request.state && ["draft", "open", "scheduled"].includes(request.state);
+  useEffect(() => void ((isOver || (change?.isStale && !request.isStale)) && reload()), [change?.state, change?.isStale]);
   const [step, setStep] = useState<Step>();
   const { id, state, isStale } = request;
   const isOwn = request.author === session.value?.username;
@@ -87,14 +89,16 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
     writeAtOnce({ title: `${action} ${request.changeId}`, namespace: request.namespaces, action, write: revising(fields) }).then(reload);
   const mayRenew = isOwn && isStale && !isOfResource;
   const renewal = useForecast(mayRenew ? revising({ renew: true }) : undefined);
-  const facts = [
+  const facts: Fact[] = [
     [t("author"), request.author],
     [t("revision"), String(request.revision)],
     [t("changed"), fullTime(request.modifyTime)],
     [t("time"), request.scheduledTime ? fullTime(request.scheduledTime) : ""],
     [t("reviewer"), request.reviewer],
     [t("comment"), request.comment],
-    ...notes.map((each) => [t("also"), withAction(each)]),
+    [t("inSteps"), plan && t("plan", { steps: plan.steps.join(", "), pause: formatDuration(plan.pauseSeconds), tolerance: plan.tolerancePercent })],
+    [t("checks"), plan?.checks.join(", ")],
+    ...notes.filter((each) => isPending && !each.startsWith("rollout.")).map((each): Fact => [t("also"), withAction(each)]),
   ];
   const close = () => {
     setStep(undefined);
@@ -106,7 +110,7 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
         <h1>
           <a href={href("changes")}>{t("title")}</a> / {request.changeId}
         </h1>
-        <State request={request} />
+        {change && <State change={change} showsDone />}
         <span class="space" />
         {state === "applied" && (
           <a class="button" href={href("change", { id: request.changeId })}>
@@ -129,10 +133,8 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
         <p class="muted">{isOwn ? t("waits") : t("notReviewer", { why: whyNotReviewer })}</p>
       )}
       <Releases changes={changes} />
-      <dl class="review-facts">
-        {facts.filter(([, text]) => text).map(([name, text]) => [<dt>{name}</dt>, <dd>{text}</dd>])}
-      </dl>
-      {step && <StepDialog step={step} request={request} onClose={close} />}
+      <Facts lines={facts} />
+      {step && <StepDialog step={step} request={request} hasSteps={Boolean(plan)} onClose={close} />}
     </>
   );
 }
@@ -141,14 +143,14 @@ function Releases({ changes }: Pick<Shown, "changes">) {
   return <HiddenNotice changes={changes.map((each) => ({ ...each, releases: each.runningReleases, isRemoval: !each.remains }))} />;
 }
 
-function StepDialog({ step, request, onClose }: { step: Step; request: Request; onClose: () => void }) {
+function StepDialog({ step, request, hasSteps, onClose }: { step: Step; request: Request; hasSteps: boolean; onClose: () => void }) {
   const [comment, setComment] = useState("");
   const [atMs, setAtMs] = useState(0);
   const [{ id, revision, scheduledTime, state, reviewer }] = useState(request); // the page behind the dialog is updated
   const isUnreviewed = state === "scheduled" && !reviewer;
   const lacksTime = Number.isNaN(atMs) || (isUnreviewed && !atMs);
   const timing = lacksTime ? undefined : write.put(PATH, { id, revision, scheduledTime: atMs });
-  const effect = scheduledTime > Date.now() ? t("approveLater", { time: fullTime(scheduledTime) }) : t("approveNow");
+  const effect = scheduledTime > Date.now() ? t(hasSteps ? "stepsLater" : "approveLater", { time: fullTime(scheduledTime) }) : t(hasSteps ? "stepsNow" : "approveNow");
   return (
     <WriteDialog
       title={`${t(step)} ${request.changeId}`}

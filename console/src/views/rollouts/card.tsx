@@ -4,14 +4,15 @@ import { useEffect } from "preact/hooks";
 import { href } from "../../address";
 import { api } from "../../api/client";
 import { keyOf } from "../../api/configs";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
-import { confirm } from "../../components/dialog";
 import { formatDuration } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
-import { type Change, type Details, namesOf } from "../changes/changes";
+import { type Details, namesOf } from "../changes/changes";
 import { State } from "../changes/tags";
+import { abortRollout, confirmWrite, writeAtOnce } from "../publish/dialog";
 import { Evidence, type Rollout } from "./evidence";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
@@ -51,16 +52,13 @@ function Card({ rollout, change, returned, reload }: Props & { rollout: Rollout 
   const seconds = Math.ceil((rollout.dueTime - Date.now()) / 1000);
   const one = { group: rollout.groupName, name: rollout.dataId };
   const clients = href(configsCount > 1 ? "delivery" : "receivers", { namespace: namespaceId, ...(configsCount <= 1 && one) });
-  const send = async (action: "pause" | "continue" | "abort") => {
-    const question = { namespace: namespaceId, isDangerous: true };
-    if (action === "abort") {
-      if (!(await confirm({ ...question, title: t("abortTitle", { name }), text: t("abortText"), action: t("abort") }))) return;
-    } else if (action === "continue" && state === "waiting") {
-      if (!(await confirm({ ...question, title: t("allowTitle", { name }), text: reason, action: t("allow") }))) return;
-    }
-    await api.post(`/nacos/v3/console/cs/rollout/${action}`, { ...keyOf(rollout), id: rollout.id });
-    reload();
-  };
+  const question = (action: "pause" | "continue") => ({
+    title: t(state === "waiting" ? "allowTitle" : action, { name }),
+    namespace: namespaceId,
+    write: write.post(`/nacos/v3/console/cs/rollout/${action}`, { ...keyOf(rollout), id: rollout.id }),
+  });
+  const allow = () => confirmWrite({ ...question("continue"), children: reason, action: t("allow"), isDangerous: true });
+  const send = (action: "pause" | "continue") => (state === "waiting" ? allow() : writeAtOnce(question(action))).then(reload);
   return (
     <article class="rollout" aria-label={name}>
       <div class="rollout-line">
@@ -104,7 +102,7 @@ function Card({ rollout, change, returned, reload }: Props & { rollout: Rollout 
             ) : (
               <ActionButton text={t("continue")} kind="primary" onClick={() => send("continue")} />
             )}
-            <ActionButton text={t("abort")} onClick={() => send("abort")} />
+            <ActionButton text={t("abort")} onClick={() => abortRollout(change.changeId, namespaceId).then(reload)} />
           </>
         )}
       </div>

@@ -2,8 +2,6 @@ import { textsOf } from "../../texts";
 
 export const t = textsOf({
   abort: ["Abort", "中止"],
-  abortText: ["Its clients return to the formal version.", "其客户端将恢复为正式版本。"],
-  abortTitle: ["Abort the rollout of {name}?", "中止 {name} 的分批发布？"],
   addressesCount: ["{count} {address|addresses}", "{count} 个地址"],
   allow: ["Continue without evidence", "在无依据的情况下继续"],
   allowed: ["Allowed without evidence", "无依据放行"],

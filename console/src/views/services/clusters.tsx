@@ -2,15 +2,15 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
-import { api } from "../../api/client";
 import { checked, fields, isNumber, isText, oneOf, optional } from "../../api/shapes";
-import { ActionButton } from "../../components/buttons";
+import { write } from "../../api/writes";
 import { Empty } from "../../components/data";
-import { Dialog, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { Checkbox, SelectField, TextField } from "../../components/fields";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { may } from "../../session";
+import { WriteDialog } from "../publish/dialog";
 import type { ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
@@ -130,26 +130,15 @@ function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
   const [metadata, setMetadata] = useState(metadataText(cluster.metadata));
   const change = (changes: Partial<HealthChecker>) => setChecker((before) => ({ ...before, ...changes }));
 
-  const save = async () => {
-    await api.put("/nacos/v3/console/ns/service/cluster", {
-      ...serviceKey,
-      clusterName: cluster.clusterName,
-      healthChecker: JSON.stringify(checker),
-      useInstancePort4Check: usesInstancePort,
-      checkPort: Number(port),
-      metadata: metadataJson(metadata),
-    });
-    toast(t("saved", { name: cluster.clusterName }));
-    reload();
-    onClose();
-  };
-
+  const form = { clusterName: cluster.clusterName, healthChecker: JSON.stringify(checker), useInstancePort4Check: usesInstancePort, checkPort: Number(port) };
   return (
-    <Dialog
+    <WriteDialog
       title={cluster.clusterName}
       namespace={serviceKey.namespaceId}
+      write={write.put("/nacos/v3/console/ns/service/cluster", { ...serviceKey, ...form, metadata: metadataJson(metadata) })}
+      isDisabled={!metadataJson(metadata)}
       onClose={onClose}
-      actions={<ActionButton text={t("save")} kind="primary" onClick={save} />}
+      onDone={() => (toast(t("saved", { name: cluster.clusterName })), reload(), onClose())}
     >
       <div class="form">
         <SelectField
@@ -198,6 +187,6 @@ function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
         )}
         <MetadataField value={metadata} onInput={setMetadata} />
       </div>
-    </Dialog>
+    </WriteDialog>
   );
 }

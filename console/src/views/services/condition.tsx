@@ -1,10 +1,11 @@
 /** The state of a service, as the overview, the list, its own page and the map show it. */
 
-import { api, type Data } from "../../api/client";
+import type { Data } from "../../api/client";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
-import { confirm } from "../../components/dialog";
 import { may } from "../../session";
 import { textsOf } from "../../texts";
+import { confirmWrite } from "../publish/dialog";
 import type { ServiceKey } from "./types";
 
 export const ATTENTION = "/nacos/v3/console/ns/attention";
@@ -34,9 +35,8 @@ export function describeLoss({ lostCount, expectedCount }: Troubled): string {
 
 export function DismissButton({ service: { namespaceId, groupName, serviceName }, onDone }: { service: ServiceKey; onDone: () => void }) {
   const dismiss = async () => {
-    const question = { title: t("dismissTitle", { name: serviceName }), text: t("dismissText"), action: t("dismiss") };
-    if (!(await confirm({ ...question, namespace: namespaceId }))) return;
-    await api.delete(ATTENTION, { namespaceId, groupName, serviceName });
+    const question = { title: t("dismissTitle", { name: serviceName }), children: t("dismissText"), action: t("dismiss") };
+    await confirmWrite({ ...question, namespace: namespaceId, write: write.delete(ATTENTION, { namespaceId, groupName, serviceName }) });
     onDone();
   };
   return may("w", "naming", namespaceId) ? <ActionButton text={t("dismiss")} onClick={dismiss} /> : null;

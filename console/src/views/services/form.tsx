@@ -2,14 +2,16 @@
 
 import { useState } from "preact/hooks";
 import { namespace } from "../../address";
-import { api, type Data } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog, toast } from "../../components/dialog";
+import type { Data } from "../../api/client";
+import { write } from "../../api/writes";
+import { toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
+import { WriteDialog } from "../publish/dialog";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
 
-export type ServiceDetail = Data<"/nacos/v3/console/ns/service">;
+const PATH = "/nacos/v3/console/ns/service";
+export type ServiceDetail = Data<typeof PATH>;
 
 interface Props {
   /** Undefined: a new one. */
@@ -27,31 +29,24 @@ export function ServiceForm({ service, onClose, onSaved }: Props) {
   const [metadata, setMetadata] = useState(metadataText(service?.metadata ?? {}));
   const [isEphemeral, setIsEphemeral] = useState(true);
 
-  const save = async () => {
-    const key = { namespaceId: where, groupName: group.trim(), serviceName: name.trim() };
-    const settings = { protectThreshold: Number(threshold), metadata: metadataJson(metadata) };
-    if (opened) {
-      // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
-      await api.put("/nacos/v3/console/ns/service", {
+  const key = { namespaceId: where, groupName: group.trim(), serviceName: name.trim() };
+  const settings = { protectThreshold: Number(threshold), metadata: metadataJson(metadata) };
+  // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
+  const chosen = opened
+    ? write.put(PATH, {
         ...key,
         ...(settings.protectThreshold !== opened.protectThreshold && { protectThreshold: settings.protectThreshold }),
         ...(metadata !== metadataText(opened.metadata) && { metadata: settings.metadata }),
-      });
-    } else {
-      await api.post("/nacos/v3/console/ns/service", { ...key, ...settings, ephemeral: isEphemeral });
-    }
+      })
+    : write.post(PATH, { ...key, ...settings, ephemeral: isEphemeral });
+  const finish = () => {
     toast(t("saved", { name: key.serviceName }));
     onSaved({ group: key.groupName, name: key.serviceName });
     onClose();
   };
-
+  const isValid = key.serviceName && settings.metadata && settings.protectThreshold >= 0 && settings.protectThreshold <= 1;
   return (
-    <Dialog
-      title={service ? service.serviceName : t("newService")}
-      namespace={where}
-      onClose={onClose}
-      actions={<ActionButton text={t("save")} kind="primary" isDisabled={!name.trim()} onClick={save} />}
-    >
+    <WriteDialog title={service ? service.serviceName : t("newService")} namespace={where} write={isValid ? chosen : undefined} onClose={onClose} onDone={finish}>
       <div class="form">
         {!service && (
           <>
@@ -73,6 +68,6 @@ export function ServiceForm({ service, onClose, onSaved }: Props) {
           </div>
         )}
       </div>
-    </Dialog>
+    </WriteDialog>
   );
 }

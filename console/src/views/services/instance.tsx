@@ -1,15 +1,17 @@
 /** One instance: why it is listed, and its settings. */
 
 import { useState } from "preact/hooks";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { may } from "../../session";
-import { changeInstances, removeInstances } from "./changes";
+import { WriteDialog } from "../publish/dialog";
+import { removeInstances } from "./changes";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
-import { addressOf, type Instance, isRemovable, type ServiceKey } from "./types";
+import { addressOf, type Instance, isRemovable, nameOf, type ServiceKey } from "./types";
 import { Reasons } from "./reasons";
 
 interface Props {
@@ -41,40 +43,27 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
   const mayWrite = may("w", "naming");
   const hasWeight = weight.trim() !== ""; // an empty field would count as 0
 
-  const save = async () => {
-    // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
-    const change = {
-      ...(Number(weight) !== opened.weight && { weight: Number(weight) }),
-      ...(isEnabled !== opened.enabled && { enabled: isEnabled }),
-      ...(metadata !== metadataText(opened.metadata) && { metadata: metadataJson(metadata) }),
-    };
-    if (!Object.keys(change).length) return onClose();
-    if (!(await changeInstances(serviceKey, [instance], change))) return;
-    toast(t("saved", { name: addressOf(instance) }));
+  // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
+  const change = {
+    ...(Number(weight) !== opened.weight && { weight: Number(weight) }),
+    ...(isEnabled !== opened.enabled && { enabled: isEnabled }),
+    ...(metadata !== metadataText(opened.metadata) && { metadata: metadataJson(metadata) }),
+  };
+  const isComplete = hasWeight && metadataJson(metadata) && Object.keys(change).length > 0;
+  const finish = () => {
     reload();
     onClose();
   };
-  const remove = async () => {
-    if (await removeInstances(serviceKey, [instance])) {
-      reload();
-      onClose();
-    }
-  };
-
+  const remove = async () => (await removeInstances(serviceKey, [instance])) && finish();
   return (
-    <Dialog
+    <WriteDialog
       title={addressOf(instance)}
       namespace={serviceKey.namespaceId}
+      write={isComplete ? write.put("/nacos/v3/console/ns/instance", { ...nameOf(serviceKey, instance), ...change }) : undefined}
+      isReadOnly={!mayWrite}
+      otherAction={isRemovable(instance) && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
       onClose={onClose}
-      actions={
-        mayWrite && (
-          <>
-            {isRemovable(instance) && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
-            <span class="space" />
-            <ActionButton text={t("save")} kind="primary" isDisabled={!hasWeight} onClick={save} />
-          </>
-        )
-      }
+      onDone={() => (toast(t("saved", { name: addressOf(instance) })), finish())}
     >
       <Reasons serviceKey={serviceKey} instance={instance} />
       <div class="form">
@@ -96,6 +85,6 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
           <Checkbox label={t("receives")} isChecked={isEnabled} onChange={setIsEnabled} isDisabled={!mayWrite} />
         </div>
       </div>
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -12,7 +12,7 @@ import { useLocalRows } from "../../components/rows";
 import { Switch } from "../../components/switch";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may } from "../../session";
-import { changeInstances, removeInstances } from "./changes";
+import { removeInstances, switchInstances } from "./changes";
 import { isServing, StateTag, useWhyUnchecked } from "./health";
 import { InstancePanel } from "./instance";
 import { metadataLine } from "./metadata";
@@ -67,7 +67,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   const hasSites = useMemo(() => instances.some((each) => each.site), [instances]);
 
   const change = async (changed: readonly Instance[], enabled: boolean) => {
-    const isDone = await changeInstances(serviceKey, changed, { enabled }).finally(reload);
+    const isDone = await switchInstances(serviceKey, changed, enabled).finally(reload);
     const name = changed.length === 1 ? changed.map(addressOf).join() : t("instanceCount", { count: changed.length });
     if (isDone) toast(t(enabled ? "turnedOn" : "turnedOff", { name, count: changed.length }));
     return isDone;

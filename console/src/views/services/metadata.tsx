@@ -24,9 +24,13 @@ export function metadataText(metadata: Metadata): string {
   return isPlain ? pairs.map(([name, value]) => `${name}=${value}`).join("\n") : JSON.stringify(metadata, null, 2);
 }
 
-/** Return the metadata as the node expects it: a JSON object. `more` has additional pairs. */
+/** Return the metadata as the node expects it: a JSON object. `more` has additional pairs. Empty: it is broken JSON. */
 export function metadataJson(text: string, more: Metadata = {}): string {
-  if (text.trim().startsWith("{")) return JSON.stringify({ ...JSON.parse(text), ...more });
+  try {
+    if (text.trim().startsWith("{")) return JSON.stringify({ ...JSON.parse(text), ...more });
+  } catch {
+    return "";
+  }
   const lines = text.split("\n").filter((line) => line.trim());
   const pairs = lines.map((line) => {
     const [name = "", ...rest] = line.split("=");
@@ -45,7 +49,7 @@ interface Props {
 export function MetadataField(props: Props) {
   return (
     <div class="whole">
-      <TextArea label={t("metadata")} help={t("metadataHelp")} rows={4} isCode {...props} />
+      <TextArea label={t("metadata")} help={t("metadataHelp")} error={metadataJson(props.value) ? undefined : t("brokenJson")} rows={4} isCode {...props} />
     </div>
   );
 }

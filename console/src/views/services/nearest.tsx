@@ -2,11 +2,12 @@
 
 import { useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
+import { write } from "../../api/writes";
 import { useData } from "../../components/data";
-import { Dialog, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { may } from "../../session";
+import { WriteDialog } from "../publish/dialog";
 import { t } from "./texts";
 import type { ServiceKey } from "./types";
 
@@ -45,19 +46,13 @@ interface FormProps {
 
 function NearestForm({ scope, own, onClose, onSaved }: FormProps) {
   const [minimum, setMinimum] = useState(String(own ?? ""));
-  const save = async () => {
-    if (minimum.trim()) await api.put(PATH, { ...scope, minimum: Number(minimum) });
-    else await api.delete(PATH, scope);
-    toast(t("saved", { name: scope.serviceName || scope.namespaceId }));
-    onSaved();
-    onClose();
-  };
   return (
-    <Dialog
+    <WriteDialog
       title={t("nearest")}
       namespace={scope.namespaceId}
+      write={minimum.trim() ? write.put(PATH, { ...scope, minimum: Number(minimum) }) : write.delete(PATH, scope)}
       onClose={onClose}
-      actions={<ActionButton text={t("save")} kind="primary" onClick={save} />}
+      onDone={() => (toast(t("saved", { name: scope.serviceName || scope.namespaceId })), onSaved(), onClose())}
     >
       <p>{t("nearestText")}</p>
       <div class="form">
@@ -70,6 +65,6 @@ function NearestForm({ scope, own, onClose, onSaved }: FormProps) {
           hasFocus
         />
       </div>
-    </Dialog>
+    </WriteDialog>
   );
 }

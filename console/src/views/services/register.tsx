@@ -1,10 +1,10 @@
 /** Registers an instance by hand. It stays until someone removes it. */
 
 import { useState } from "preact/hooks";
-import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
-import { Dialog, toast } from "../../components/dialog";
+import { write } from "../../api/writes";
+import { toast } from "../../components/dialog";
 import { TextField } from "../../components/fields";
+import { WriteDialog } from "../publish/dialog";
 import { MetadataField, metadataJson } from "./metadata";
 import { t } from "./texts";
 import { type ServiceKey, STAYS } from "./types";
@@ -24,21 +24,16 @@ export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Prop
   const [weight, setWeight] = useState("1");
   const [metadata, setMetadata] = useState("");
 
-  const save = async () => {
-    const form = { ip: ip.trim(), port: Number(port), clusterName, weight: Number(weight) };
-    const more = { metadata: metadataJson(metadata, isEphemeral ? STAYS : {}), ephemeral: isEphemeral };
-    await api.post("/nacos/v3/admin/ns/instance", { ...serviceKey, ...form, ...more });
-    toast(t("saved", { name: `${form.ip}:${form.port}` }));
-    onSaved();
-    onClose();
-  };
-
+  const form = { ip: ip.trim(), port: Number(port), clusterName, weight: Number(weight), ephemeral: isEphemeral };
+  const json = metadataJson(metadata, isEphemeral ? STAYS : {});
   return (
-    <Dialog
+    <WriteDialog
       title={t("register")}
       namespace={serviceKey.namespaceId}
+      action={t("register")}
+      write={form.ip && port && weight && json ? write.post("/nacos/v3/admin/ns/instance", { ...serviceKey, ...form, metadata: json }) : undefined}
       onClose={onClose}
-      actions={<ActionButton text={t("register")} kind="primary" isDisabled={!ip.trim() || !port || !weight} onClick={save} />}
+      onDone={() => (toast(t("saved", { name: `${form.ip}:${form.port}` })), onSaved(), onClose())}
     >
       <p class="muted">{t("registerHelp")}</p>
       <div class="form">
@@ -48,6 +43,6 @@ export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Prop
         <TextField label={t("weight")} type="number" value={weight} onInput={setWeight} />
         <MetadataField value={metadata} onInput={setMetadata} />
       </div>
-    </Dialog>
+    </WriteDialog>
   );
 }

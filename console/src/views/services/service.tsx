@@ -4,13 +4,15 @@ import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { ApiError, api } from "../../api/client";
 import { checked } from "../../api/shapes";
+import { write } from "../../api/writes";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
-import { confirm, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { Icon } from "../../components/icons";
 import { Lazy } from "../../components/lazy";
 import { currentTab, Tabs } from "../../components/tabs";
 import { may } from "../../session";
+import { confirmWrite } from "../publish/dialog";
 import { Timeline } from "../timeline/timeline";
 import { ClusterTable } from "./clusters";
 import { ATTENTION, ConditionTag } from "./condition";
@@ -123,15 +125,9 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
   const tab = currentTab(tabs);
 
   const remove = async () => {
-    const question = {
-      title: t("removeService", { name: serviceName }),
-      namespace: serviceKey.namespaceId,
-      text: t("removeServiceText"),
-      action: t("remove"),
-      isDangerous: true,
-    };
-    if (!(await confirm(question))) return;
-    await api.delete("/nacos/v3/console/ns/service", serviceKey);
+    const question = { title: t("removeService", { name: serviceName }), children: t("removeServiceText"), action: t("remove"), isDangerous: true };
+    const removal = write.delete("/nacos/v3/console/ns/service", serviceKey);
+    if (!(await confirmWrite({ ...question, namespace: serviceKey.namespaceId, write: removal }))) return;
     toast(t("removed", { name: serviceName }));
     open("services");
   };

@@ -1,18 +1,14 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
-  copyNow: [
-    "Copy the token now. It is not stored, so nobody can show it again.",
-    "请立即复制令牌。令牌不会被保存，之后无法再次查看。",
-  ],
   create: ["Create", "创建"],
   created: ["Created", "创建时间"],
   days: ["Valid for days", "有效天数"],
   daysHelp: ["1 to 3660", "1 至 3660"],
-  done: ["Done", "完成"],
   expired: ["expired", "已过期"],
   expires: ["Expires", "过期时间"],
   isCreated: ["{name} is created", "{name} 已创建"],
+  may: ["May do", "可执行的操作"],
   name: ["Name", "名称"],
   nameHelp: ["Of the program that uses it, without spaces", "使用该令牌的程序名称，不含空格"],
   newToken: ["New token", "新建令牌"],
@@ -23,6 +19,7 @@ export const t = textsOf({
     "Programs such as scrapers and pipelines use them instead of a user.",
     "采集器、流水线等程序可使用访问令牌代替用户。",
   ],
+  nothing: ["Nothing yet", "暂无权限"],
   revoke: ["Revoke", "吊销"],
   revokeNamed: ["Revoke {name}", "吊销 {name}"],
   revokeText: [
@@ -32,7 +29,6 @@ export const t = textsOf({
   revokeTitle: ["Revoke {name}?", "吊销 {name}？"],
   revoked: ["{name} is revoked", "{name} 已吊销"],
   role: ["Role", "角色"],
-  roleHelp: ["Empty: the token can only read metrics", "留空表示仅可读取指标"],
   title: ["Access tokens", "访问令牌"],
   token: ["Token", "令牌"],
 });

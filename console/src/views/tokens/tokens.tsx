@@ -1,20 +1,25 @@
 /** Access tokens of programs: create them, which shows the secret once, and revoke them. */
 
 import { useState } from "preact/hooks";
-import { queryValue, setQuery } from "../../address";
-import { api, type Data } from "../../api/client";
+import { href, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
 import { checked, fields, isNumber, isText, listOf } from "../../api/shapes";
-import { ActionButton, CopyButton } from "../../components/buttons";
-import { Empty, useData } from "../../components/data";
-import { confirm, Dialog, toast, toastError } from "../../components/dialog";
+import { write } from "../../api/writes";
+import { ActionButton } from "../../components/buttons";
+import { Empty } from "../../components/data";
+import { toast } from "../../components/dialog";
 import { SearchField, TextField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { IconButton } from "../../components/icon_button";
 import { lastUseColumn, useAccountDetails } from "../../components/last_use";
+import { showSecret } from "../../components/new_secret";
 import { useRemoteRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
 import { isAdministrator } from "../../session";
+import { RoleField } from "../accounts/dialogs";
+import { ADMIN, type Role, rightsOf, useAccounts } from "../accounts/permissions";
+import { confirmWrite, WriteDialog } from "../publish/dialog";
 import { t } from "./texts";
 
 interface Token {
@@ -26,33 +31,31 @@ interface Token {
 
 const areTokens = listOf(fields<Token>({ name: isText, role: isText, created: isNumber, expires: isNumber }));
 
+const PATH = "/nacos/v3/auth/token";
 const DAY_MS = 86_400_000;
+const DAYS_MAX = 3660;
 
 export default function TokensView() {
   const part = queryValue("name");
   const rows = useRemoteRows(
     async (page, signal) => {
       const query = { ...page, name: `*${part}*`, search: "blur" };
-      const found = await api.get("/nacos/v3/auth/token/list", query, signal);
+      const found = await api.get(`${PATH}/list`, query, signal);
       return { count: found.totalCount, rows: checked(areTokens, found.pageItems) };
     },
     [part],
   );
   const details = useAccountDetails().data;
+  const roles = useAccounts().data?.roles ?? [];
+  const rights = ({ role }: Token) => (role ? roles.filter((each) => each.role === role).map((each) => rightsOf(each) || t("nothing")).join() : t("noRole"));
   const [isCreating, setIsCreating] = useState(false);
   const close = () => {
     setIsCreating(false);
     rows.reload?.();
   };
   const revoke = async ({ name }: Token) => {
-    const question = { title: t("revokeTitle", { name }), text: t("revokeText"), action: t("revoke"), isDangerous: true };
-    if (!(await confirm(question))) return;
-    try {
-      await api.delete("/nacos/v3/auth/token", { name });
-      toast(t("revoked", { name }));
-    } catch (error) {
-      toastError(error);
-    }
+    const question = { title: t("revokeTitle", { name }), children: t("revokeText"), action: t("revoke"), isDangerous: true };
+    if (await confirmWrite({ ...question, write: write.delete(PATH, { name }) })) toast(t("revoked", { name }));
     rows.reload?.();
   };
   const revokeColumn: Column<Token> = {
@@ -82,12 +85,8 @@ export default function TokensView() {
         rowKey={(each) => each.name}
         columns={[
           { name: "name", title: t("name"), width: "minmax(110px, 2fr)", cell: (each) => each.name },
-          {
-            name: "role",
-            title: t("role"),
-            width: "minmax(90px, 2fr)",
-            cell: (each) => each.role || <span class="muted">{t("noRole")}</span>,
-          },
+          { name: "role", title: t("role"), width: "minmax(90px, 2fr)", cell: ({ role }) => role && <a href={href("roles", { name: role })}>{role}</a> },
+          { name: "may", title: t("may"), width: "minmax(90px, 3fr)", cell: (each) => <span title={rights(each)}>{rights(each)}</span>, isOptional: true },
           {
             name: "created",
             title: t("created"),
@@ -115,56 +114,29 @@ export default function TokensView() {
           )
         }
       />
-      {isCreating && <NewToken onClose={close} />}
+      {isCreating && <NewToken roles={roles} onClose={close} />}
     </div>
   );
 }
 
-function NewToken({ onClose }: { onClose: () => void }) {
-  const roles = useData((signal) => api.get("/nacos/v3/console/accounts", {}, signal), []);
+function NewToken({ roles, onClose }: { roles: readonly Role[]; onClose: () => void }) {
   const [name, setName] = useState("");
   const [role, setRole] = useState("");
   const [days, setDays] = useState("90");
-  const [created, setCreated] = useState<Data<"/nacos/v3/auth/token", "post">>();
-  const create = async () => {
-    const expires = Date.now() + Math.round(Number(days) * DAY_MS);
-    setCreated(await api.post("/nacos/v3/auth/token", { name, role, expires }));
-  };
-  if (created) {
-    return (
-      <Dialog
-        key="created"
-        title={t("isCreated", { name: created.name })}
-        onClose={onClose}
-        actions={<ActionButton text={t("done")} kind="primary" onClick={onClose} />}
-      >
-        <p class="notice">{t("copyNow")}</p>
-        <div class="secret">
-          <code aria-label={t("token")}>{created.accessToken}</code>
-          <CopyButton text={created.accessToken} />
-        </div>
-      </Dialog>
-    );
-  }
+  const [nowMs] = useState(Date.now());
+  const isComplete = name && Number(days) > 0 && Number(days) <= DAYS_MAX;
   return (
-    <Dialog
-      key="new"
+    <WriteDialog
       title={t("newToken")}
+      action={t("create")}
+      write={isComplete ? write.post(PATH, { name, role, expires: nowMs + Math.round(Number(days) * DAY_MS) }) : undefined}
+      isRisky={role === ADMIN}
       onClose={onClose}
-      actions={
-        <ActionButton text={t("create")} kind="primary" isDisabled={!name || !(Number(days) > 0)} onClick={create} />
-      }
+      onDone={({ accessToken }) => (onClose(), showSecret(t("isCreated", { name }), t("token"), accessToken))}
     >
       <TextField label={t("name")} help={t("nameHelp")} value={name} onInput={setName} hasFocus isCode />
-      <TextField
-        label={t("role")}
-        help={t("roleHelp")}
-        value={role}
-        onInput={setRole}
-        suggestions={["ROLE_ADMIN", "ROLE_READ_ALL", ...(roles.data?.roles.map((each) => each.role) ?? [])]}
-        isCode
-      />
+      <RoleField roles={roles} none={t("noRole")} value={role} onInput={setRole} />
       <TextField label={t("days")} help={t("daysHelp")} type="number" value={days} onInput={setDays} />
-    </Dialog>
+    </WriteDialog>
   );
 }

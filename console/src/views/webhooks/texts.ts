@@ -7,13 +7,8 @@ export const t = textsOf({
   changeNamed: ["Change {name}", "修改 {name}"],
   changedLines: ["names of keys, and the changed lines", "键名及变更的行"],
   contents: ["Contents", "配置内容"],
-  copyNow: [
-    "The receiver verifies requests with this secret. Copy it now: it cannot be shown again.",
-    "接收方使用此密钥验证请求。请立即复制，之后无法再次查看。",
-  ],
   counts: ["{delivered} delivered, {waiting} waiting, {dropped} dropped", "已投递 {delivered}，等待 {waiting}，丢弃 {dropped}"],
   delivered: ["{name} has accepted the test event", "{name} 已接收测试事件"],
-  done: ["Done", "完成"],
   events: ["Events", "事件"],
   eventsHelp: [
     "Empty: all. Or some of config, value, review, rollout, client, service, cluster",
@@ -23,7 +18,6 @@ export const t = textsOf({
   format: ["Format", "格式"],
   groups: ["Groups", "分组"],
   groupsHelp: ["Separated by commas; !dubbo leaves that one out. Empty: all", "以逗号分隔；!dubbo 表示排除该分组；留空表示全部"],
-  isAdded: ["{name} is added", "{name} 已添加"],
   keyNames: ["only names of keys", "仅键名"],
   maskingGuesses: [
     "Passwords are masked only if they are recognized. Everybody who reads the messages sees the other values.",
@@ -46,8 +40,10 @@ export const t = textsOf({
   robotSecret: ["Secret of the robot", "机器人加签密钥"],
   save: ["Save", "保存"],
   secret: ["Secret", "密钥"],
+  secretOf: ["The receiver of {name} verifies requests with this secret", "{name} 的接收方使用此密钥验证请求"],
   sendsDifferences: ["Send the changed lines, not only the names of their keys", "发送变更的行，而不只是键名"],
   state: ["Delivery", "投递"],
+  testing: ["Waiting for the receiver…", "正在等待接收方响应…"],
   testNamed: ["Test {name}", "测试 {name}"],
   title: ["Webhooks", "Webhook 通知"],
   unchanged: ["Empty: it stays as it is", "留空表示不变"],

@@ -2,12 +2,16 @@
 
 import { useState } from "preact/hooks";
 import { api, type Data } from "../../api/client";
-import { ActionButton, CopyButton } from "../../components/buttons";
+import { write } from "../../api/writes";
+import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
-import { confirm, Dialog, toast, toastError } from "../../components/dialog";
+import { toast, toastError } from "../../components/dialog";
+import { Facts } from "../../components/facts";
 import { Checkbox, SelectField, TextField } from "../../components/fields";
 import { IconButton } from "../../components/icon_button";
+import { showSecret } from "../../components/new_secret";
 import { isAdministrator } from "../../session";
+import { confirmWrite, WriteDialog, writeAtOnce } from "../publish/dialog";
 import { t } from "./texts";
 
 const PATH = "/nacos/v3/admin/core/webhook";
@@ -59,16 +63,16 @@ export default function WebhooksView() {
 
 function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => void; onRemoved: () => void }) {
   const { name } = webhook;
+  const [isTesting, setIsTesting] = useState(false);
   const test = async () => {
-    const { error } = await api.post(`${PATH}/test`, { name });
-    if (error) throw new Error(`${name}: ${error}`);
-    toast(t("delivered", { name }));
+    setIsTesting(true);
+    const made = await writeAtOnce({ title: t("testNamed", { name }), write: write.post(`${PATH}/test`, { name }) }).finally(() => setIsTesting(false));
+    if (made?.result.error) throw new Error(`${name}: ${made.result.error}`);
+    if (made) toast(t("delivered", { name }));
   };
   const remove = async () => {
-    const question = { title: t("removeTitle", { name }), text: t("removeText"), action: t("remove"), isDangerous: true };
-    if (!(await confirm(question))) return;
-    await api.delete(PATH, { name });
-    toast(t("removed", { name }));
+    const question = { title: t("removeTitle", { name }), children: t("removeText"), action: t("remove"), isDangerous: true };
+    if (await confirmWrite({ ...question, write: write.delete(PATH, { name }) })) toast(t("removed", { name }));
     onRemoved();
   };
   const counts = { delivered: webhook.deliveredCount, waiting: webhook.waitingCount, dropped: webhook.droppedCount };
@@ -78,32 +82,27 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
         <h2>{name}</h2>
         <span class="tag">{FORMATS.find((each) => each.value === webhook.format)?.text}</span>
         {webhook.error && <span class="tag bad">{t("failing")}</span>}
-        <span class="space" />
+        <span class="space muted" role="status">
+          {isTesting && t("testing")}
+        </span>
         {isAdministrator() && (
           <>
-            <IconButton icon="check" label={t("testNamed", { name })} onClick={() => void test().catch(toastError)} />
+            <IconButton icon="check" label={t("testNamed", { name })} onClick={() => isTesting || void test().catch(toastError)} />
             <IconButton icon="edit" label={t("changeNamed", { name })} onClick={onEdit} />
             <IconButton icon="trash" label={t("removeNamed", { name })} onClick={() => void remove().catch(toastError)} />
           </>
         )}
       </header>
-      <dl>
-        <dt>{t("address")}</dt>
-        <dd>{webhook.address}</dd>
-        <dt>{t("events")}</dt>
-        <dd>{webhook.events.join(", ") || t("all")}</dd>
-        <dt>{t("namespaces")}</dt>
-        <dd>{webhook.namespaces.join(", ") || t("all")}</dd>
-        <dt>{t("groups")}</dt>
-        <dd>{webhook.groups.join(", ") || t("all")}</dd>
-        <dt>{t("contents")}</dt>
-        <dd>{t(webhook.differences ? "changedLines" : "keyNames")}</dd>
-        <dt>{t("state")}</dt>
-        <dd>
-          {t("counts", counts)}
-          {webhook.error && <strong>{webhook.error}</strong>}
-        </dd>
-      </dl>
+      <Facts
+        lines={[
+          [t("address"), webhook.address],
+          [t("events"), webhook.events.join(", ") || t("all")],
+          [t("namespaces"), webhook.namespaces.join(", ") || t("all")],
+          [t("groups"), webhook.groups.join(", ") || t("all")],
+          [t("contents"), t(webhook.differences ? "changedLines" : "keyNames")],
+          [t("state"), [t("counts", counts), webhook.error && <strong>{webhook.error}</strong>]],
+        ]}
+      />
     </li>
   );
 }
@@ -124,45 +123,31 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
   const [groups, setGroups] = useState(first.groups);
   const [differences, setDifferences] = useState(first.differences);
   const [robotSecret, setRobotSecret] = useState("");
-  const [secret, setSecret] = useState("");
   const hasRobot = format === "dingtalk" || format === "feishu";
-  const save = async () => {
-    const form = {
-      name,
-      ...(url && { url }),
-      ...(format !== first.format && { format }),
-      ...(events !== first.events && { events }),
-      ...(namespaces !== first.namespaces && { namespaces }),
-      ...(groups !== first.groups && { groups }),
-      ...(differences !== first.differences && { differences }),
-      ...(hasRobot && robotSecret && { robotSecret }),
-    };
-    if (old) await api.put(PATH, form);
-    else {
-      const added = await api.post(PATH, form);
-      if (format === "standard") return setSecret(added.secret);
-    }
-    onClose();
+  const form = {
+    name,
+    ...(url && { url }),
+    ...(format !== first.format && { format }),
+    ...(events !== first.events && { events }),
+    ...(namespaces !== first.namespaces && { namespaces }),
+    ...(groups !== first.groups && { groups }),
+    ...(differences !== first.differences && { differences }),
+    ...(hasRobot && robotSecret && { robotSecret }),
   };
-  if (secret) {
-    const done = <ActionButton text={t("done")} kind="primary" onClick={onClose} />;
-    return (
-      <Dialog key="added" title={t("isAdded", { name })} onClose={onClose} actions={done}>
-        <p class="notice">{t("copyNow")}</p>
-        <div class="webhook-secret">
-          <code aria-label={t("secret")}>{secret}</code>
-          <CopyButton text={secret} />
-        </div>
-      </Dialog>
-    );
-  }
+  // Chats need no signing secret, so nobody has seen that of a webhook which was one.
+  const newSecret = format === "standard" && old?.format !== format;
+  const finish = (made: boolean | { secret: string }) => {
+    onClose();
+    if (newSecret && typeof made === "object") void showSecret(t("secretOf", { name }), t("secret"), made.secret);
+  };
   const unchanged = old ? { help: t("unchanged") } : {};
   return (
-    <Dialog
-      key="edit"
+    <WriteDialog
       title={old ? t("changeNamed", { name }) : t("newWebhook")}
+      action={t(old ? "save" : "add")}
+      write={old ? write.put(PATH, { ...form, newSecret }) : name && url ? write.post(PATH, form) : undefined}
       onClose={onClose}
-      actions={<ActionButton text={t(old ? "save" : "add")} kind="primary" isDisabled={!old && !(name && url)} onClick={save} />}
+      onDone={finish}
     >
       {!old && <TextField label={t("name")} value={name} onInput={setName} hasFocus isCode />}
       <TextField label={t("url")} {...unchanged} value={url} onInput={setUrl} isCode />
@@ -173,6 +158,6 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       <TextField label={t("groups")} help={t("groupsHelp")} value={groups} onInput={setGroups} isCode />
       <Checkbox label={t("sendsDifferences")} isChecked={differences} onChange={setDifferences} />
       {differences && <p class="notice">{t("maskingGuesses")}</p>}
-    </Dialog>
+    </WriteDialog>
   );
 }

@@ -1,8 +1,11 @@
 """Makes entries of the audit log from requests and their commands."""
 
+from collections import OrderedDict
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
+from nacos_core import limits
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.audit.attempts import TEXT_CHARACTERS_MAX, AttemptLimits
 from nacos_core.features.audit.entries import AuditEntry
@@ -16,8 +19,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
     from nacos_core.replication.state_machine import StateMachine
 
-_SEARCHED_EVENTS_COUNT_MAX: Final = 10_000
-"""Ids jump with an era, so a search for an event needs an end."""
+_LATEST_COUNT: Final = 1000
 
 
 class Entries(Protocol):
@@ -52,7 +54,7 @@ class Recorder:
         self._attempts, self._limits = attempts or entries, AttemptLimits()
         self._state = state
         self._wall_clock = wall_clock
-        self._published_id = 0
+        self._latest_changes = OrderedDict[str, None]()
         self.unchanged_count = 0
         """Publications that were not recorded, because they changed nothing."""
 
@@ -75,8 +77,11 @@ class Recorder:
             is_unconfirmed = isinstance(result, OutcomeUnknown)
             if isinstance(result, NacosCoreError) and not is_unconfirmed:
                 return
-            if not change and isinstance(command, PublishConfig):
-                change = self._find_publication(command, result, last_id)
+            if isinstance(command, PublishConfig):
+                change = change or self._find_publication(command, result, last_id)
+                self._latest_changes[change] = None
+                if len(self._latest_changes) > _LATEST_COUNT:
+                    self._latest_changes.popitem(last=False)
             after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
             action, (object, detail) = command.shown_tag or str(command.__struct_config__.tag), described
             if result is None and not detail:  # an item of a larger change, which has the reason
@@ -88,18 +93,15 @@ class Recorder:
         return record
 
     def _find_publication(self, command: PublishConfig, md5: Result, after_id: int) -> str:
-        """Return the change of a publication in a batch. The results of a batch come in the order of its events."""
-        configs, first_id = self._state.hub.configs, max(after_id, self._published_id) + 1
-        for id in range(first_id, min(configs.last_event_id + 1, first_id + _SEARCHED_EVENTS_COUNT_MAX)):
-            event = configs.history_event(id)
-            is_own = event is not None and (event.namespace, event.group, event.data_id) == command.key
-            if (
-                event
-                and is_own
-                and (event.source_user, (event.updated or event.config).md5) == (command.source_user, md5)
-            ):
-                self._published_id = id
-                return f"change-{id}"
+        """Return the change of a publication in a batch: the first such event that no other entry has got."""
+        history = partial(self._state.hub.configs.history, *command.key, 0)
+        events = history(2)[1]
+        if events and events[-1].id > after_id:  # others have published at the same moment
+            events = history(limits.HISTORY_PAGE_SIZE_MAX)[1]
+        for each in reversed(events):
+            is_equal = (each.source_user, (each.updated or each.config).md5) == (command.source_user, md5)
+            if each.id > after_id and is_equal and (id := f"change-{each.id}") not in self._latest_changes:
+                return id
         return ""
 
     def _explain(self, change: str) -> str:

@@ -6,13 +6,14 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain.urls import show_url
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import CommandRefused, InvalidParameter
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
 from nacos_core.features.webhooks.answers import NotDelivered
-from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget
+from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget, explain_taken
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
@@ -71,6 +72,8 @@ class DescribedWebhook(OneWebhook):
 @endpoint(POST(_PATH), access="administrator", response=AddedWebhook)
 async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
+    if params.name in call.context.state[Webhooks].targets:
+        raise with_reason(CommandRefused(explain_taken(params.name)), "exists")
     secret = call.context.own(rules.Secrets).make()
     target = await _read(call, params, Target(params.name, "", "standard", secret))
     groups = rules.read_groups(params.groups or "")
@@ -82,7 +85,7 @@ class ChangedWebhook(DescribedWebhook):
     replaces_secret: bool = flag("newSecret", "Replace the signing secret, and return the new one instead of true.")
 
 
-@endpoint(PUT(_PATH), access="administrator", response=bool | AddedWebhook, statuses=(404,))
+@endpoint(PUT(_PATH), access="administrator", response=bool | AddedWebhook, statuses=(404,), has_forecast=True)
 async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebhook:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
@@ -95,7 +98,7 @@ async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebh
     return AddedWebhook(target.name, target.secret) if params.replaces_secret else True
 
 
-@endpoint(DELETE(_PATH), access="administrator", response=bool)
+@endpoint(DELETE(_PATH), access="administrator", response=bool, has_forecast=True)
 def remove_webhook(call: Call, params: OneWebhook) -> Deferred:
     """Remove a webhook and its waiting events. Return false if it did not exist."""
     return call.propose(RemoveTarget(params.name), bool)
@@ -138,7 +141,9 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
     rules.check(target)
     for each in sorted({*target.namespaces} - {*old.namespaces, DEFAULT_NAMESPACE}):
         if call.context.state[Namespaces].get(each) is None:
-            raise InvalidParameter(f"there is no namespace with the id {each[:128]!r}")
+            raise with_reason(
+                InvalidParameter(f"there is no namespace with the id {each[:128]!r}"), "no-namespace", name=each[:128]
+            )
     try:
         await resolve(find_allowed(call.context), urlsplit(target.url).hostname or "")
     except NotReached as error:

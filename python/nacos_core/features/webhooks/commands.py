@@ -39,13 +39,18 @@ class _OfTarget(_OfWebhooks, frozen=True):
         return f"webhook {target.name}", f"{show_url(target.url)} ({target.format}): {types}; {namespaces}{more}"
 
 
+def explain_taken(name: str) -> str:
+    """Return why a second webhook cannot have this name."""
+    return f"there already is a webhook {name}: change it, or choose another name"
+
+
 class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
     """Add a target."""
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         webhooks = state[Webhooks]
         if self.target.name in webhooks.targets:
-            raise CommandRefused(f"there already is a webhook {self.target.name}: change it, or choose another name")
+            raise CommandRefused(explain_taken(self.target.name))
         if len(webhooks.targets) >= TARGETS_COUNT_MAX:
             raise CommandRefused(f"there are {TARGETS_COUNT_MAX} webhooks, which is the limit: remove one")
         webhooks.set_options(self.target.name, self.groups, gets_differences=self.gets_differences)

@@ -33,9 +33,10 @@ async def create_token(call: Call, asked: NewToken) -> CreatedToken:
     )
     if (expired := context.state[Accounts].tokens.find_displaced(asked.name, context.wall_clock())) is not None:
         await apply(call, context.own(AccountService).build_remove_token(expired.name), "")
-    if context.state[Accounts].tokens.role_of(name_user(asked.name)) is None:  # otherwise it is a renewal
+    exists = context.state[Accounts].tokens.role_of(name_user(asked.name)) is not None
+    if not exists:  # otherwise it is a renewal
         await context.own(Succession).end_ownership(name_user(asked.name))
-    await apply(call, command, "")
+    await apply(call, command, "", is_taken=exists)
     return CreatedToken(asked.name, asked.role, asked.expires, secret)
 
 
@@ -43,7 +44,7 @@ class OneToken(Parameters):
     name: str = text("name", "Name of the token.", required=ALWAYS)
 
 
-@endpoint(DELETE(_PATH), access="administrator", response=str)
+@endpoint(DELETE(_PATH), access="administrator", response=str, has_forecast=True)
 async def remove_token(call: Call, asked: OneToken) -> RestResult[str]:
     """Remove an access token and close its connections. This also succeeds if the token does not exist."""
     result = await apply(call, call.context.own(AccountService).build_remove_token(asked.name), "delete token ok!")

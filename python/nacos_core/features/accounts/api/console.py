@@ -16,6 +16,7 @@ class UserAccount(msgspec.Struct, rename="camel"):
     """It may do everything."""
     reads_all: bool
     """It may read everything that an administrator sees."""
+    is_disabled: bool
     roles: list[str]
     old_password_until: int | None
     """The end of an old password that still holds, in milliseconds since 1970."""
@@ -56,7 +57,9 @@ def get_accounts(call: Call) -> AccountsOverview:
     known = call.context.state[Accounts]
     ends = {each.user: each.until for each in known.list_overlaps(call.context.wall_clock())}
     users = {
-        name: UserAccount(name, known.is_administrator(name), known.may_read_all(name), [], ends.get(name))
+        name: UserAccount(
+            name, known.is_administrator(name), known.may_read_all(name), name in known.disabled, [], ends.get(name)
+        )
         for name in known.users()
     }
     roles = {name: RoleAccount(name, [], [], [], [], []) for name in (ADMINISTRATOR_ROLE, READER_ROLE)}

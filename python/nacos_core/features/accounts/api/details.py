@@ -18,13 +18,13 @@ from nacos_core.server.responses import RestResult
 TOPIC: Final = json_topic_without_question("last-use", dict[str, int])
 
 
-@endpoint(POST("/nacos/v3/auth/user/disable"), access="administrator", response=str)
+@endpoint(POST("/nacos/v3/auth/user/disable"), access="administrator", response=str, has_forecast=True)
 async def disable_user(call: Call, asked: OneUser) -> RestResult[str]:
     """Refuse the logins and tokens of a user, and close its connections. One administrator must remain."""
     return await apply(call, DisableUser(asked.user), "disable user ok!")
 
 
-@endpoint(POST("/nacos/v3/auth/user/enable"), access="administrator", response=str)
+@endpoint(POST("/nacos/v3/auth/user/enable"), access="administrator", response=str, has_forecast=True)
 async def enable_user(call: Call, asked: OneUser) -> RestResult[str]:
     """Accept a disabled user again."""
     return await apply(call, EnableUser(asked.user), "enable user ok!")

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from nacos_core import limits
+from nacos_core.common.reasons import with_reason
+from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.listing import matches_pattern
 from nacos_core.replication.commands import Command
 from nacos_core.server.call import Call
@@ -33,7 +35,15 @@ class List(Parameters):
         return cut_page(found, self.page_no, min(self.page_size, limits.ACCOUNTS_PAGE_SIZE_MAX))
 
 
-async def apply(call: Call, command: Command, message: str) -> RestResult[str]:
-    """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused."""
-    await call.context.writes.apply(command, call.request)
+async def apply(call: Call, command: Command, message: str, *, is_taken: bool = False) -> RestResult[str]:
+    """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused.
+
+    ``is_taken``: a refusal means that the name of the new user or token exists.
+    """
+    try:
+        await call.context.writes.apply(command, call.request)
+    except CommandRefused as error:
+        if is_taken:
+            with_reason(error, "exists")
+        raise
     return rest_result(message)

@@ -4,6 +4,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.reasons import with_reason
 from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, List, apply
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
@@ -40,6 +41,7 @@ class GrantedRole(Parameters):
     POST("/nacos/v3/auth/role"),
     access="administrator",
     response=str,
+    has_forecast=True,
 )
 async def grant_role(call: Call, asked: GrantedRole) -> RestResult[str]:
     """Grant a role to a user. A role exists while a user has it."""
@@ -56,6 +58,7 @@ class RevokedRole(Parameters):
     DELETE("/nacos/v3/auth/role"),
     access="administrator",
     response=str,
+    has_forecast=True,
 )
 async def revoke_role(call: Call, asked: RevokedRole) -> RestResult[str]:
     """Revoke a role of a user, or delete the role with its permissions."""
@@ -120,13 +123,14 @@ class NewPermission(OnePermission):
     POST("/nacos/v3/auth/permission"),
     access="administrator",
     response=str,
+    has_forecast=True,
 )
 async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     """Grant a permission to a role."""
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
     if asked.creates_role and (is_of_group or call.context.state[Accounts].has_role(asked.role)):
-        raise AccountRefused(f"the role '{asked.role}' exists already")
+        raise with_reason(AccountRefused(f"the role '{asked.role}' exists already"), "exists")
     command = call.context.own(AccountService).build_grant_permission(
         asked.role, asked.resource, asked.action, creates_role=is_of_group or asked.creates_role
     )
@@ -138,6 +142,7 @@ async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     DELETE("/nacos/v3/auth/permission"),
     access="administrator",
     response=str,
+    has_forecast=True,
 )
 async def revoke_permission(call: Call, asked: OnePermission) -> RestResult[str]:
     """Revoke exactly this permission of a role."""

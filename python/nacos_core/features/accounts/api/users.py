@@ -73,7 +73,7 @@ async def create_user(call: Call, asked: NewUser) -> RestResult[str]:
         command = await accounts.build_create_user(asked.user, password)
     if not asked.keeps_ownership and accounts.known.password_hash(asked.user) is None:
         await call.context.own(Succession).end_ownership(asked.user)
-    return await apply(call, command, "create user ok!")
+    return await apply(call, command, "create user ok!", is_taken=accounts.known.password_hash(asked.user) is not None)
 
 
 class NewAdministrator(Parameters):
@@ -140,6 +140,7 @@ class RemovedUser(OneUser):
     DELETE("/nacos/v3/auth/user"),
     access="administrator",
     response=str,
+    has_forecast=True,
 )
 async def remove_user(call: Call, asked: RemovedUser) -> RestResult[str]:
     """Remove a user. The tokens of the user become invalid. This also succeeds if the user does not exist."""

@@ -220,7 +220,7 @@ def pause_rollout(call: Call, params: ActiveRollout) -> Deferred:
     return call.propose(PauseRollout(params.key, params.id, params.author), partial(_show, call))
 
 
-@endpoint(_post("/continue"), access="permission", response=RolloutStatus, statuses=(404,))
+@endpoint(_post("/continue"), access="permission", response=RolloutStatus, statuses=(404,), has_forecast=True)
 def continue_rollout(call: Call, params: ActiveRollout) -> Deferred:
     """Resume a paused rollout, or allow the next step of one that waits for a person.
 

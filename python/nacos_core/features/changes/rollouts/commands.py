@@ -295,6 +295,11 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
 
     need = "nothing"
 
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
+        """A person allows one step, not whichever waits by now."""
+        rollout = state[Rollouts].find_active(self.key)
+        return None if rollout is None else md5(f"{rollout.phase} {rollout.step}".encode())
+
     def _change(self, state: StateMachine, index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
             shows_id = rules_of(state).names_changes

@@ -84,6 +84,7 @@ class ChangedQuota(Parameters):
     POST("/nacos/v3/admin/cs/capacity"),
     access="administrator",
     response=bool,
+    has_forecast=True,
 )
 def set_quota(call: Call, asked: ChangedQuota) -> Deferred:
     """Set the quota of a namespace or a group."""

@@ -3,6 +3,7 @@
 from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.reasons import with_reason
 from nacos_core.domain import namespaces as rules
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces.commands import UpdateNamespace
@@ -121,7 +122,7 @@ def create_namespace(call: Call, asked: NewNamespace) -> Deferred:
     return _create(call, asked)
 
 
-@endpoint(POST("/nacos/v3/console/core/namespace"), access="administrator", response=bool)
+@endpoint(POST("/nacos/v3/console/core/namespace"), access="administrator", response=bool, has_forecast=True)
 def create_custom_namespace(call: Call, asked: NewCustomNamespace) -> Deferred:
     """Create a namespace."""
     rules.filter_names((asked.id or "").strip(), asked.name)
@@ -133,7 +134,7 @@ def _create(call: Call, asked: NewNamespace) -> Deferred:
 
     def show(is_created: Result) -> bool:
         if not is_created:
-            raise rules.exists(command.namespace)
+            raise with_reason(rules.exists(command.namespace), "exists")
         return True
 
     return call.propose(command, show)
@@ -151,6 +152,7 @@ class ChangedNamespace(Parameters):
     access="administrator",
     response=bool,
     statuses=(404,),
+    has_forecast=True,
 )
 def update_namespace(call: Call, asked: ChangedNamespace) -> Deferred:
     """Change the name and the description of a namespace. An omitted description stays."""
@@ -172,6 +174,7 @@ class RemovedNamespace(Parameters):
     DELETE("/nacos/v3/admin/core/namespace", "/nacos/v3/console/core/namespace"),
     access="administrator",
     response=bool,
+    has_forecast=True,
 )
 def remove_namespace(call: Call, asked: RemovedNamespace) -> Deferred:
     """Remove a namespace. Its configurations and services stay. This also succeeds if it does not exist."""

@@ -12,6 +12,7 @@ from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance, write_inst
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.api.drain import end_drain
 from nacos_core.features.naming.api.instances import build_update, find_registered, read_instances
+from nacos_core.features.naming.api.last_serving import check_last_serving
 from nacos_core.features.naming.api.parameters import (
     INSTANCE_METADATA,
     SERVICE,
@@ -119,13 +120,15 @@ class Selected(Parameters):
     )
 
 
-@endpoint(POST("/nacos/v3/console/ns/instance/batch"), access="permission", response=str)
+@endpoint(POST("/nacos/v3/console/ns/instance/batch"), access="permission", response=str, has_forecast=True)
 async def change_selected(call: Call, asked: Selected) -> str:
     """Take instances offline, bring them online, or remove them. The node goes on if the caller disconnects."""
     if asked.operation not in ("enable", "disable", "remove"):
         raise RequestError(400, VALIDATION, "Param 'operation' must be enable, disable or remove.")
     if not 0 < len(asked.instances) <= SELECTED_COUNT_MAX:
         raise RequestError(400, VALIDATION, f"Param 'instances' must list 1 to {SELECTED_COUNT_MAX} instances.")
+    stopped = () if asked.operation == "enable" else asked.instances
+    check_last_serving(call, asked.service, [(it.ip, it.port, it.cluster_name or DEFAULT_CLUSTER) for it in stopped])
     commands: list[ChangeMetadata | DeregisterPersistent] = []
     addresses: list[str] = []
 

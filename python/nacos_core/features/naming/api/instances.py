@@ -7,6 +7,7 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance
 from nacos_core.features.naming.api.drain import end_drain, is_drained
+from nacos_core.features.naming.api.last_serving import check_last_serving
 from nacos_core.features.naming.api.parameters import (
     CHECK_RUNNING,
     CLUSTER,
@@ -101,6 +102,7 @@ class ChangedInstance(Parameters):
     access="permission",
     response=str,
     statuses=(404,),
+    has_forecast=True,
 )
 def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
     """Set the given fields of an instance, which need not be registered. Other fields keep their value."""
@@ -108,6 +110,8 @@ def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
     if _is_weight_valid(asked.weight) and find_service(call, asked.service) is None:  # Nacos names the weight first
         text = f"service not found, namespace: {asked.service[0]}, service: {grouped(asked.service)}"
         raise RequestError(400, SERVICE_ABSENT, text)
+    stops = asked.enabled is False or asked.weight == 0
+    check_last_serving(call, asked.service, [(name.ip, name.port, name.cluster_name)] if stops else [])
     return _update(call, asked, name)
 
 

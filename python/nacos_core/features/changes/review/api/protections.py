@@ -52,7 +52,7 @@ class NewProtection(Parameters):
     )
 
 
-@endpoint(PUT(*_PATHS), access="administrator", response=bool, statuses=(404,))
+@endpoint(PUT(*_PATHS), access="administrator", response=bool, statuses=(404,), has_forecast=True)
 async def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
     """Demand a review for all changes of the configurations and public prompts of a namespace, or change its terms."""
     context, namespace = call.context, namespace_of(asked.namespace)

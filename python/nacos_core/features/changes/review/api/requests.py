@@ -26,6 +26,7 @@ from nacos_core.features.changes.review.used_values import show_values
 from nacos_core.features.changes.review.visibility import Viewer, find_own_edits
 from nacos_core.features.changes.rollouts.commands import StartChangeRollout, StartCheckedRollout, StartRollout
 from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_suspect
@@ -124,11 +125,13 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             continue
         if request.stage in PENDING:
             changes[-1].running_releases = releases
-    return ShownRequest(summary, changes, request.notes, why, _find_plan(call, request))
+    commands, notes = call.context.state[Reviews].decode(request) if request.notes else [], request.notes
+    for undo in (it for it in commands if isinstance(it, ApplyChanges)):  # the stored note has another id
+        notes = [note.replace(undo.describe()[1], undo.describe_in(call.context.state)[1]) for note in notes]
+    return ShownRequest(summary, changes, notes, why, _find_plan(commands))
 
 
-def _find_plan(call: Call, request: Request) -> RequestedSteps | None:
-    commands = call.context.state[Reviews].decode(request) if request.notes else []
+def _find_plan(commands: list[Command]) -> RequestedSteps | None:
     for each in commands:
         if isinstance(each, StartRollout | StartChangeRollout):
             checks = each.checks if isinstance(each, StartCheckedRollout | StartChangeRollout) else Checks()

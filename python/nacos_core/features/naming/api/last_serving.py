@@ -1,0 +1,34 @@
+"""The objection to a change in the console that leaves a service without a serving instance."""
+
+from collections.abc import Iterable
+
+import msgspec
+
+from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
+from nacos_core.domain.naming.model import Instance
+from nacos_core.results.meetings import Picture
+from nacos_core.server.call import Call
+from nacos_core.server.forecasts import Foreseen, is_forecast
+from nacos_core.server.objections import read_confirmed, require_confirmed
+
+_read_instances = msgspec.json.Decoder(list[Instance]).decode
+
+
+def check_last_serving(call: Call, service: Key, stopped: Iterable[tuple[str, int, str]]) -> None:
+    """End a forecast, and refuse an unconfirmed write of the console. Call it before anything is changed.
+
+    Args:
+        stopped: address, port and cluster of the instances that get no requests afterwards.
+    """
+    if "x-nacos-console" not in call.request.headers and not is_forecast(call.request):
+        return
+    instances = _read_instances(call.context.hub.naming.all_instances(*service))
+    serving = {(it.ip, it.port, it.cluster) for it in instances if it.healthy and it.enabled and it.weight > 0}
+    objections = []
+    if serving and serving.issubset(stopped):
+        text = f"no other instance of {service[2]} is serving, so calls to it will fail"
+        objections.append(Objection("last-serving", text, "start another instance first", "/".join(service)))
+    if is_forecast(call.request):
+        raise Foreseen(Picture("", objections=objections))
+    require_confirmed(objections, read_confirmed(call.request))
