@@ -9,7 +9,6 @@ from playwright.sync_api import expect
 
 from console.applications import Applications
 from console.conftest import accessibility_errors
-from console.test_configs import publish
 from console.test_overview import WELL, lines
 from console.test_review import log_in
 from console.test_services import register
@@ -112,9 +111,21 @@ def test_continue_allows_only_the_step_that_its_dialog_showed(node, open_view) -
     user.do("POST", f"{ROLLOUT}/abort", **key)
 
 
-def test_pages_follow_a_schedule_and_a_rollout_through_a_change_of_leader(tmp_path, open_view) -> None:
-    with ClusterProcess(tmp_path) as cluster, ExitStack() as stack:
-        cluster.start()
+@pytest.fixture
+def cluster(tmp_path):
+    with ClusterProcess(tmp_path) as running:
+        running.start()
+        yield running
+
+
+@pytest.fixture
+def new_node(tmp_path):
+    with NodeProcess(tmp_path) as running:
+        yield running
+
+
+def test_pages_follow_a_schedule_and_a_rollout_through_a_change_of_leader(cluster, open_view) -> None:
+    with ExitStack() as stack:
         leader, follower = cluster.leader(), cluster.followers()[0]
         user = User(follower.port, "")
         timed, stepped = add_config(user), add_config(user)
@@ -134,8 +145,6 @@ def test_pages_follow_a_schedule_and_a_rollout_through_a_change_of_leader(tmp_pa
         user.do("POST", f"{ROLLOUT}/abort", **stepped)
         expect(state_of(rollout)).to_have_text("Aborted")
         expect(rollout.get_by_role("article")).to_contain_text("Still without it: 10.8.0.01 member does not report")
-        for page in (rollout, schedule):
-            page.goto("about:blank")
 
 
 def test_ended_login_cannot_be_dismissed(guarded, accounts, open_view) -> None:
@@ -153,9 +162,8 @@ def test_ended_login_cannot_be_dismissed(guarded, accounts, open_view) -> None:
     expect(login).to_have_count(0)
 
 
-def test_one_lost_instance_of_three_or_a_warning_ends_the_all_clear(tmp_path, open_view) -> None:
-    with NodeProcess(tmp_path) as node, Applications(node) as shop:
-        publish(node, shop.namespace, "a.yaml", OLD)
+def test_one_lost_instance_of_three_or_a_warning_ends_the_all_clear(new_node, open_view) -> None:
+    with Applications(node := new_node) as shop:
         first, second, _ = (shop.start("Orders", f"10.7.0.{number}") for number in range(3))
         page = open_view("", node)
         expect(page.get_by_text(WELL)).to_be_visible()
@@ -173,13 +181,23 @@ def test_one_lost_instance_of_three_or_a_warning_ends_the_all_clear(tmp_path, op
         expect(page.get_by_text(WELL)).to_be_visible()
 
         key = {"namespaceId": shop.namespace, "groupName": "G", "dataId": "a.yaml"}
+        assert User(node.port, "").publish(OLD, **key).status == 200
         listen(second, key, OLD)
-        report = {"dataId": "a.yaml", "group": "G", "tenant": shop.namespace, "md5": md5(OLD), "outcome": "applied"}
-        shop.send(second, "ConfigReportRequest", {"reports": [report | {"warning": "the key prot is ignored"}]})
+        report = {"dataId": "a.yaml", "group": "G", "md5": md5(OLD), "outcome": "applied"}
+        shop.send(
+            second,
+            "ConfigReportRequest",
+            {"tenant": shop.namespace, "reports": [report | {"warning": "the key prot is ignored"}]},
+        )
         page.reload()
         expect(lines(page, "applied with a warning")).to_contain_text("1 client warns · the key prot is ignored")
         expect(page.get_by_text(WELL)).to_have_count(0)
-        page.goto("about:blank")
+
+        second.close()
+        shop.start("Orders", "10.7.0.1", listens=["a.yaml"])
+        page.reload()
+        expect(page.get_by_text("instances have failed after one of the latest changes")).to_be_visible()
+        expect(page.get_by_text(WELL)).to_have_count(0)
 
 
 def test_overview_shows_its_rows_before_their_keys(guarded, accounts, open_view) -> None:

@@ -161,7 +161,10 @@ def test_many_instances_change_in_one_request(node: NodeProcess, open_view: Open
         register(node, namespace, "billing", f"10.0.0.{number}")
     page = open_view(f"service?namespace={namespace}&name=billing")
     writes: list[str] = []
-    page.on("request", lambda request: None if request.method == "GET" else writes.append(request.url))
+    page.on(
+        "request",
+        lambda request: None if request.method == "GET" or "/forecast/" in request.url else writes.append(request.url),
+    )
     for action, result, enabled in (("Take offline", "1 of 8", [False] * 7), ("Remove", "1 of 1", [])):
         page.get_by_label("Select all loaded rows").check()
         page.get_by_label("Select 10.0.0.8:80").click()

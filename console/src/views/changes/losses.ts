@@ -20,16 +20,17 @@ export interface Losses {
   found: Loss[];
   /** Nothing was found, and nothing is unknown. */
   hasNoLoss: boolean;
+  isPending: boolean;
 }
 
 /** Return a function that gives the losses after one of these changes. */
 export function useLosses(changes: readonly Change[]): (change: Change) => Losses {
   const applied = changes.filter(isApplied);
   const ids = applied.map((each) => each.changeId).join();
-  const { data, error } = useData((signal) => loadLosses(applied, signal), [ids], { refreshSeconds: REFRESH_SECONDS });
+  const { data, error } = useData(async (signal) => ({ ids, ...(await loadLosses(applied, signal)) }), [ids], { refreshSeconds: REFRESH_SECONDS });
   return ({ changeId }) => {
     const found = data?.losses.filter(({ after }) => after.change.changeId === changeId) ?? [];
-    return { found, hasNoLoss: !found.length && !error && Boolean(data?.checked.includes(changeId)) };
+    return { found, hasNoLoss: !found.length && !error && Boolean(data?.checked.includes(changeId)), isPending: data?.ids !== ids && !error };
   };
 }
 

@@ -86,7 +86,7 @@ export default function Overview() {
   const shown = parts.filter((each) => each.lines.length || each.gap);
   const failed = parts.filter((part) => part.sources.some((each) => each.error));
   const hasFailure = latest.some((each) => findLosses(each).found.some(({ losses }) => losses.some(isFailure)));
-  const isChecking = parts.some((part) => part.sources.some((each) => each.data === undefined && !each.error));
+  const isChecking = latest.some((each) => findLosses(each).isPending) || parts.some((part) => part.sources.some((each) => each.data === undefined && !each.error));
   return (
     <div class="view overview">
       <header>

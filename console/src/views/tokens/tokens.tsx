@@ -85,7 +85,7 @@ export default function TokensView() {
         rowKey={(each) => each.name}
         columns={[
           { name: "name", title: t("name"), width: "minmax(110px, 2fr)", cell: (each) => each.name },
-          { name: "role", title: t("role"), width: "minmax(90px, 2fr)", cell: ({ role }) => role && <a href={href("roles", { name: role })}>{role}</a> },
+          { name: "role", title: t("role"), width: "minmax(90px, 2fr)", cell: ({ role }) => <span class="count-link">{role && <a href={href("roles", { name: role })}>{role}</a>}</span> },
           { name: "may", title: t("may"), width: "minmax(90px, 3fr)", cell: (each) => <span title={rights(each)}>{rights(each)}</span>, isOptional: true },
           {
             name: "created",

@@ -38,7 +38,7 @@ class List(Parameters):
 async def apply(call: Call, command: Command, message: str, *, is_taken: bool = False) -> RestResult[str]:
     """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused.
 
-    ``is_taken``: a refusal means that the name of the new user or token exists.
+    ``is_taken``: a refusal means that the name of the new token exists.
     """
     try:
         await call.context.writes.apply(command, call.request)

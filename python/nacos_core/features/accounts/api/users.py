@@ -73,7 +73,7 @@ async def create_user(call: Call, asked: NewUser) -> RestResult[str]:
         command = await accounts.build_create_user(asked.user, password)
     if not asked.keeps_ownership and accounts.known.password_hash(asked.user) is None:
         await call.context.own(Succession).end_ownership(asked.user)
-    return await apply(call, command, "create user ok!", is_taken=accounts.known.password_hash(asked.user) is not None)
+    return await apply(call, command, "create user ok!")
 
 
 class NewAdministrator(Parameters):
