@@ -15,6 +15,7 @@ const REASONS: Record<string, Text> = {
   "lock-moved": ["The holder has changed in the meantime. Look at the list again.", "在此期间，锁的持有者已变更。请重新查看列表。"],
   "missing-value": ["{name} refers to the value {value}, which {namespace} does not have or share.", "{name} 引用了变量 {value}，但 {namespace} 中不存在或未共享该变量。"],
   "name-not-plain": ["A name has up to 64 letters, digits, dots, hyphens and underscores.", "名称最多 64 个字符，只能包含字母、数字、点、连字符和下划线。"],
+  "name-taken": ["This name is taken already.", "此名称已被使用。"],
   "name-unfit": ["A name has up to {count} characters, and no spaces.", "名称最多 {count} 个字符，且不能包含空格。"],
   "no-namespace": ["There is no namespace {name}.", "命名空间 {name} 不存在。"],
   "not-renewable": [

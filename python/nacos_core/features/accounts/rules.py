@@ -33,7 +33,7 @@ def check_new_user(name: str) -> None:
     _check_name("username", name)
     if name == ADMINISTRATOR:
         text = f"User `{ADMINISTRATOR}` is the administrator: create it with POST /nacos/v3/auth/user/admin"
-        raise with_reason(AccountRefused(text), "exists")
+        raise with_reason(AccountRefused(text), "name-taken")
 
 
 def check_password(password: str, characters_min: int = 1) -> None:

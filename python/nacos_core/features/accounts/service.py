@@ -79,7 +79,7 @@ class AccountService:
         rules.check_new_user(user)
         rules.check_password(password, self._password_characters_min)
         if self.known.password_hash(user) is not None:
-            raise with_reason(AccountRefused(f"user '{user}' already exist!"), "exists")
+            raise with_reason(AccountRefused(f"user '{user}' already exist!"), "name-taken")
         return CreateUser(user, await self._hash(password))
 
     def build_import_user(self, user: str, password_hash: str) -> CreateUser:

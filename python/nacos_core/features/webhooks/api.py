@@ -73,7 +73,7 @@ class DescribedWebhook(OneWebhook):
 async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
     if params.name in call.context.state[Webhooks].targets:
-        raise with_reason(CommandRefused(explain_taken(params.name)), "exists")
+        raise with_reason(CommandRefused(explain_taken(params.name)), "name-taken")
     secret = call.context.own(rules.Secrets).make()
     target = await _read(call, params, Target(params.name, "", "standard", secret))
     groups = rules.read_groups(params.groups or "")

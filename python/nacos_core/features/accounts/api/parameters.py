@@ -44,6 +44,6 @@ async def apply(call: Call, command: Command, message: str, *, is_taken: bool = 
         await call.context.writes.apply(command, call.request)
     except CommandRefused as error:
         if is_taken:
-            with_reason(error, "exists")
+            with_reason(error, "name-taken")
         raise
     return rest_result(message)

@@ -130,7 +130,7 @@ async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
     if asked.creates_role and (is_of_group or call.context.state[Accounts].has_role(asked.role)):
-        raise with_reason(AccountRefused(f"the role '{asked.role}' exists already"), "exists")
+        raise with_reason(AccountRefused(f"the role '{asked.role}' exists already"), "name-taken")
     command = call.context.own(AccountService).build_grant_permission(
         asked.role, asked.resource, asked.action, creates_role=is_of_group or asked.creates_role
     )

@@ -134,7 +134,7 @@ def _create(call: Call, asked: NewNamespace) -> Deferred:
 
     def show(is_created: Result) -> bool:
         if not is_created:
-            raise with_reason(rules.exists(command.namespace), "exists")
+            raise with_reason(rules.exists(command.namespace), "name-taken")
         return True
 
     return call.propose(command, show)
