@@ -33,7 +33,8 @@ def test_skill_is_uploaded_changed_and_compared(node: NodeProcess, open_view: Op
         (archive := tmp_path / f"{len(content)}.zip").write_bytes(archives.pack(content))
         dialog.get_by_label("Zip archive").set_input_files(archive)
         dialog.get_by_label("Zip archive").dispatch_event("cancel")
-        dialog.get_by_role("button", name="Upload").click()
+        if content is files:
+            dialog.get_by_role("button", name="Upload").click()
         expect(page.get_by_text("has a new draft" if content is files else "could leave its folder")).to_be_visible()
     page.get_by_label("File", exact=True).select_option("a.html")
     expect(page.get_by_role("textbox", name="a.html")).to_have_text(MARKUP)

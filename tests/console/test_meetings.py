@@ -79,24 +79,27 @@ def test_change_that_opens_meanwhile_needs_a_second_click(
     node: NodeProcess, client: BlockingClient, namespace: str, open_view: OpenView
 ) -> None:
     page = open_view(f"config?namespace={namespace}&group=G&name={NAME}")
-    with page.expect_response("**/change/forecast?*"):
+    with page.expect_response("**/console/forecast/**"):
         button(page, "Delete").click()
     id = client.config.set(NAME, "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     dialog = page.get_by_role("dialog")
     dialog.get_by_role("button", name="Delete").click()
-    expect(dialog).to_contain_text("Nothing was changed yet")
+    expect(dialog).to_contain_text("Something has changed since this dialog opened")
     expect(dialog).to_contain_text(f"This change aborts the rollout {id}")
     assert published(node, namespace, NAME)["content"] == CONTENT
     dialog.get_by_role("button", name="Delete").click()
     expect(receipt(page)).to_contain_text(f"This change aborts the rollout {id}")
 
 
-def test_editor_announces_the_refusal_during_a_rollout(
-    client: BlockingClient, namespace: str, open_view: OpenView
-) -> None:
+def test_editor_offers_the_abort_of_a_rollout(client: BlockingClient, namespace: str, open_view: OpenView) -> None:
     id = client.config.set(NAME, "pool: 30\nlevel: 1\n", group="G", steps=SLOWLY).id
     page = edit(open_view, namespace, "7")
-    expect(page.get_by_role("dialog")).to_contain_text(f"The node would refuse this change: {id} rolls out {NAME}")
+    expect(page.get_by_role("dialog")).to_contain_text(f"{id} rolls out {NAME}, which cannot be changed until then")
+    expect(button(page, "Publish")).to_be_disabled()
+    button(page, "Abort the rollout").click()
+    page.get_by_role("dialog", name=id).get_by_role("button", name="Abort the rollout").click()
+    button(page, "Publish").click()
+    expect(page.get_by_text(f"{NAME} is published")).to_be_visible()
 
 
 @pytest.mark.parametrize("way", ["promotion", "copy", "replacement"])
@@ -121,10 +124,10 @@ def test_bulk_dialogs_announce_their_refusal_during_a_rollout(
         button(page, "Select the missing keys").click()
         button(page, f"Copy 1 key to {namespace}").click()
     dialog = page.get_by_role("dialog").last
-    expect(dialog).to_contain_text(f"The node would refuse this change: {id} rolls out {NAME}")
+    expect(dialog).to_contain_text(f"{id} rolls out {NAME}")
     expect(dialog).not_to_contain_text("aborts the rollout")
-    dialog.get_by_role("button").last.click()
-    expect(dialog.locator(".toast.error")).to_contain_text(f"{id} rolls out {NAME}")
+    expect(dialog.get_by_role("button").last).to_be_disabled()
+    expect(dialog.get_by_role("link", name=f"Show {id}")).to_be_visible()
 
 
 def test_forecast_of_keys_follows_the_chosen_time(client: BlockingClient, namespace: str, open_view: OpenView) -> None:
@@ -198,6 +201,6 @@ def test_import_names_the_open_changes_that_it_ends(
     assert f"This change outdates {scheduled}" in foreseen[0]
     assert f"This change aborts the rollout {rollout}" in foreseen[1]
     assert accessibility_errors(page) == []
-    button(page, "Import").click()
+    button(page, "Import anyway").click()
     expect(receipt(page)).to_be_visible()
     assert sorted(receipt(page).locator("li").all_inner_texts()) == foreseen

@@ -93,7 +93,7 @@ def test_new_version_of_mcp_server_keeps_its_endpoint(node: NodeProcess, open_vi
     page = open_view(f"mcp-server?namespace={namespace}&name=weather")
     page.get_by_role("button", name="Change").click()
     dialog = page.get_by_role("dialog")
-    dialog.get_by_label("Version").fill("1.1.0")
+    dialog.get_by_label("Version", exact=True).fill("1.1.0")
     dialog.get_by_label("Tools").fill('{"tools": [')
     expect(dialog.get_by_role("button", name="Publish")).to_be_disabled()
     dialog.get_by_label("Tools").fill('{"tools": [{"name": "forecast", "description": "of a city"}]}')

@@ -26,25 +26,16 @@ def test_dialog_shows_the_objection_and_one_click_confirms_it(node, open_view):
     assert stored() == "port: 1\nhosts: [a"
 
 
-def test_objection_that_was_not_shown_stops_the_write(node, open_view):
+def test_reference_is_objected_to_while_the_switch_is_off(node, open_view):
     page, stored = edit(node, open_view, "host: ${{ db.host }}")
-    question = page.get_by_role("dialog", name="This looks like a mistake")
-    page.get_by_role("button", name="Publish", exact=True).click()
-    expect(question).to_contain_text("clients would get ${{ db.host }} as it is written")
-    question.get_by_role("button", name="Cancel").click()
-    expect(page.get_by_role("button", name="Publish", exact=True)).to_be_enabled()
-    expect(page.locator(".toast.error")).to_have_count(0)
+    dialog = page.get_by_role("dialog")
+    expect(dialog.get_by_role("link", name="Create db.host")).to_be_visible()
+    expect(dialog.get_by_role("button", name="Publish")).to_be_disabled()
+    page.keyboard.press("Escape")
+    page.get_by_label("Fill in values").uncheck()
+    page.get_by_role("button", name="Review and publish").click()
+    expect(dialog).to_contain_text("clients would get ${{ db.host }} as it is written")
     assert stored() == "port: 1\n"
-    page.get_by_role("button", name="Publish", exact=True).click()
-    question.get_by_role("button", name="Go on anyway").click()
-    expect(page.locator("dialog")).to_have_count(0)
-    assert stored() == "port: 1\nhost: ${{ db.host }}"
-
-
-def test_confirmation_of_one_objection_leaves_another_open(node, open_view):
-    page, stored = edit(node, open_view, "hosts: [${{ db.host }}")
     page.get_by_role("button", name="Publish anyway").click()
-    question = page.get_by_role("dialog", name="This looks like a mistake")
-    expect(question.get_by_role("listitem")).to_contain_text(["does not fill in values"])
-    expect(question).not_to_contain_text("not valid")
-    assert stored() == "port: 1\n"
+    expect(dialog).to_have_count(0)
+    assert stored() == "port: 1\nhost: ${{ db.host }}"

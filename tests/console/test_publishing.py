@@ -57,7 +57,7 @@ def test_dialog_knows_who_needs_a_review(guarded: NodeProcess, accounts: Account
     admin.do("PUT", PROTECTION, namespaceId=namespace, exemptRoles="")  # while the dialog is open
     page.get_by_label("Reason").fill("new host")
     page.get_by_role("button", name="Publish", exact=True).click()
-    page.get_by_role("dialog", name="This change needs a review").get_by_role("button", name="Request review").click()
+    page.get_by_role("button", name="Request review").click()
     expect(page.locator("pre .added")).to_have_text("+host: x")
     assert admin.content(namespaceId=namespace) == "port: 1\n"
 

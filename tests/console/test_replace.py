@@ -42,12 +42,11 @@ def test_replacements_are_published_all_or_nothing(node: NodeProcess, open_view:
     assert accessibility_errors(page) == []
     before = contents()[0]
     publish(node, namespace, "b.yaml", "host: db-1\n")
-    confirm(page, "Publish changes")
-    expect(page.locator("dialog")).to_contain_text("preview again")
-    expect(page.locator("dialog")).to_contain_text("G/b.yaml")
+    page.get_by_role("button", name="Publish changes").click()
+    expect(page.get_by_text("This is a new preview")).to_be_visible()
+    expect(page.get_by_text("4 matches in 2 configurations")).to_be_visible()
     assert contents() == [before, "host: db-1\n", before]
 
-    page.keyboard.press("Escape")
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_text("5 matches in 3 configurations")).to_be_visible()
     page.get_by_label("last: db-1db-2").first.uncheck()

@@ -134,7 +134,6 @@ def test_protected_registry_turns_a_change_of_a_prompt_into_a_request(
     page.goto(f"http://{guarded.address}/nacos/ui/ai-resource?namespace={namespace}&kind=prompt&name=问候")
     page.get_by_role("button", name="Change").click()
     page.locator("dialog").get_by_label("Content").fill("b")
-    page.get_by_role("button", name="Publish", exact=True).click()
     page.get_by_label("Reason").fill("new text")
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_role("heading", name="Prompt / 问候")).to_be_visible()

@@ -68,3 +68,15 @@ def test_no_two_style_sheets_define_one_class() -> None:
 def test_every_column_has_a_title() -> None:
     """`isTitleHidden` keeps it for screen readers."""
     assert [path.name for path, text in FILES.items() if 'title: ""' in text] == []
+
+
+def list_users(pattern: str) -> set[str]:
+    return {path.relative_to(SOURCES).as_posix() for path, text in FILES.items() if re.search(pattern, text)}
+
+
+def test_only_the_dialog_makes_writes() -> None:
+    """The types of `api` take no route that writes. So a write must be a value, whose forecast the dialog shows."""
+    assert list_users(r"\bfetch\(|XMLHttpRequest|sendBeacon|<form[^>]*\b(action|method)=") == {"api/client.ts"}
+    assert list_users(r"\btransmit\b") == {"api/client.ts", "api/writes.ts"}
+    assert list_users(r"\bperform\b") == {"api/writes.ts", "views/publish/dialog.tsx"}
+    assert list_users(r"Nacos-Force|\bforce\b[:,]") == {"api/writes.ts"}

@@ -290,14 +290,11 @@ def test_unfit_text_is_written_only_after_a_question(node: NodeProcess, open_vie
     page = open_view(f"value?namespace={namespace}&name=pw")
     page.get_by_role("button", name="Change").click()
     page.get_by_label("New text").fill("x7}Kp9")
-    question = page.get_by_role("dialog", name="This looks like a mistake")
-    for answer, content in (("Cancel", "a: ${PW:first}"), ("Go on anyway", "a: ${PW:x7}Kp9}")):
-        page.locator("dialog").get_by_role("button", name="Change").click()
-        expect(question).to_contain_text("a.yaml:1 cannot carry the text")
-        assert accessibility_errors(page) == []
-        question.get_by_role("button", name=answer).click()
-        expect(page.locator("dialog")).to_have_count(int(answer == "Cancel"))
-        assert served(user, namespace) == content
+    expect(page.locator("dialog")).to_contain_text("a.yaml:1 cannot carry the text")
+    assert (accessibility_errors(page), served(user, namespace)) == ([], "a: ${PW:first}")
+    page.get_by_role("button", name="Change anyway").click()
+    expect(page.locator("dialog")).to_have_count(0)
+    assert served(user, namespace) == "a: ${PW:x7}Kp9}"
 
 
 def test_compare_has_values_but_never_compares_secrets(node: NodeProcess, open_view: OpenView) -> None:

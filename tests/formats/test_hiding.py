@@ -413,3 +413,9 @@ def test_fields_after_a_reference_are_judged_by_their_own_keys():
     hidden = hide(stored, "yaml", "a")
     assert hidden == stored.replace("abc", MASK)
     assert writes_mask(stored, hidden, "yaml", "a")
+
+
+@pytest.mark.parametrize(("type", "line"), [("yaml", "password: {} # {}\n"), ("env", "PASSWORD={} # {}\n")])
+def test_remark_beside_a_password_is_no_secret(type, line):
+    assert secret_values.find_secrets(line.format("${{ db.password }}", "db"), type) == []
+    assert secret_values.find_secrets(line.format("${{ db.password }}", "hunter"), type) != []

@@ -63,11 +63,11 @@ function KeyChoice({ of, keys, onCopied }: KeysProps & { keys: readonly Key[] })
                 <Checkbox
                   label={key}
                   isChecked={chosen.includes(key)}
-                  isDisabled={!mayWrite || source === null || Boolean(obstacle)}
+                  isDisabled={!mayWrite || Boolean(obstacle)}
                   onChange={(isChecked) => setChosen(isChecked ? [...chosen, key] : chosen.filter((each) => each !== key))}
                 />
                 {obstacle && <p class="muted">{obstacle}</p>}
-                {source === null && !obstacle && <p class="muted">{t("swapToCopy", { name: of.source })}</p>}
+                {source === null && !obstacle && <p class="muted">{t("removesKey", { name: of.target })}</p>}
               </td>
               <Value text={target} />
               <Value text={source} />

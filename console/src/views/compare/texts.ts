@@ -49,6 +49,7 @@ export const t = textsOf({
   onlyIn: ["Only in {name}", "仅在 {name}"],
   onlyReadable: ["Only configurations and values that you may read are compared.", "仅比较您有权读取的配置和变量。"],
   other: ["Other namespace", "另一个命名空间"],
+  removesKey: ["Selecting it removes it from {name}. To copy it the other way, press Swap.", "选中后将从 {name} 中删除此键。如需反向复制，请点击“交换”。"],
   replaces: ["Replaces the current one", "替换现有配置"],
   secret: ["Secret, not compared", "敏感值，未比较"],
   secretText: [
@@ -61,7 +62,6 @@ export const t = textsOf({
   source: ["Source: {name}", "来源：{name}"],
   state: ["State", "状态"],
   swap: ["Swap", "交换"],
-  swapToCopy: ["To copy this key to {name}, press Swap.", "如需将此键复制到 {name}，请点击“交换”。"],
   target: ["Target: {name}", "目标：{name}"],
   templatesText: ["Templates stay templates, and get the values of {name}.", "模板仍是模板，将填入 {name} 中的变量。"],
   title: ["Compare", "比较"],

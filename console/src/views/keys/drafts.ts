@@ -145,13 +145,14 @@ export function fitsLine({ stored }: Row, edit: Edit | undefined): boolean {
 }
 
 function hasItems(stored: Stored): boolean {
-  return stored.type === "list" && isJson(stored.value);
+  return stored.value.startsWith("[") && isJson(stored.value);
 }
 
 /** Return the items with which the dialog for a list starts; undefined if the value is edited as a whole. */
-export function startItems({ stored }: Row, edit: Edit | undefined): readonly Item[] | undefined {
+export function startItems({ stored }: Row, edit: Edit | undefined, format: string): readonly Item[] | undefined {
   if (edit && edit.value !== null) return edit.items;
-  return stored && hasItems(stored) ? readItems(stored.value) : undefined;
+  // An env file has only texts, and keeps a list as JSON.
+  return stored && (stored.type === "list" || format === "env") && hasItems(stored) ? readItems(stored.value) : undefined;
 }
 
 /** Return the text with which the dialog for a value starts. It never has a mask. */

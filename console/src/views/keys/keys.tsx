@@ -22,7 +22,6 @@ import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, re
 import { KeyHistory } from "./history";
 import { loadPreview, type Preview, Review } from "./review";
 import { t } from "./texts";
-import { listSpellings } from "./types";
 import { ValueDialog } from "./value";
 
 const REFUSED = 400;
@@ -157,7 +156,7 @@ function Keys({ name }: { name: ConfigKey }) {
         <ValueDialog
           {...opened}
           mayEdit={mayEdit}
-          spellings={listSpellings(format)}
+          format={format}
           isTaken={(key) => byKey.has(key) || drafts.has(key)}
           onEdit={edit}
           onClose={() => setOpened(undefined)}

@@ -7,18 +7,17 @@ import { ValueField } from "../values/value_field";
 import { hasMask } from "../values/values";
 import { type Edit, findObstacle, newRow, type Row, startEdit, startItems } from "./drafts";
 import { EditDialog } from "./edit_dialog";
-import { isJson, type Spelling } from "./items";
+import { isJson } from "./items";
 import { ListForm } from "./list";
 import { t } from "./texts";
-import { nameType } from "./types";
+import { listSpellings, nameType } from "./types";
 
 interface ValueProps {
   /** Without a key, the dialog adds one. */
   row: Row;
   edit: Edit | undefined;
   mayEdit: boolean;
-  /** Those that the format and the node have. */
-  spellings: readonly Spelling[];
+  format: string;
   isTaken: (key: string) => boolean;
   onEdit: (row: Row, edit: Edit) => void;
   onClose: () => void;
@@ -27,7 +26,7 @@ interface ValueProps {
 export function ValueDialog(props: ValueProps) {
   const { row, edit, mayEdit, onEdit, onClose } = props;
   const { stored } = row;
-  const [items, setItems] = useState(() => startItems(row, edit));
+  const [items, setItems] = useState(() => startItems(row, edit, props.format));
   const obstacle = mayEdit && findObstacle(row);
   if (mayEdit && !obstacle) {
     if (!stored || !items) return <ValueForm {...props} />;
@@ -42,7 +41,7 @@ export function ValueDialog(props: ValueProps) {
   );
 }
 
-function ValueForm({ row, edit, spellings, isTaken, onEdit, onClose }: ValueProps) {
+function ValueForm({ row, edit, format, isTaken, onEdit, onClose }: ValueProps) {
   const { stored } = row;
   const start = edit && edit.value !== null && !edit.items ? edit : startEdit(row);
   const [typedKey, setKey] = useState("");
@@ -53,7 +52,7 @@ function ValueForm({ row, edit, spellings, isTaken, onEdit, onClose }: ValueProp
   const isInvalidJson = spelling === "json" && !isJson(value);
   const isComplete = Boolean(key) && !keyError && !isInvalidJson && !hasMask(value) && (Boolean(value) || !stored?.isHidden);
   const isChanged = Boolean(typedKey) || value !== start.value;
-  const offered = [...new Set([...spellings, start.spelling])];
+  const offered = [...new Set([...listSpellings(format), start.spelling])];
 
   return (
     <EditDialog

@@ -2,6 +2,7 @@ import { useRef, useState } from "preact/hooks";
 import { namespace } from "../../address";
 import type { Data } from "../../api/client";
 import { currentVersion } from "../../api/configs";
+import { wordReason } from "../../api/reasons";
 import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
@@ -147,6 +148,8 @@ export function Import({ onImported }: { onImported: () => void }) {
   );
 }
 
+const explain = ({ reason, codedReason }: Imported) => wordReason(Object.fromEntries(new URLSearchParams(codedReason))) ?? reason;
+
 const ORDER = ["refused", "changed", "new", "equal"];
 
 function Configs({ preview }: { preview: Preview }) {
@@ -167,8 +170,8 @@ function Configs({ preview }: { preview: Preview }) {
             {t("compare")}
           </button>
         ) : (
-          <span class="error" title={row.reason}>
-            {row.reason}
+          <span class="error" title={explain(row)}>
+            {explain(row)}
           </span>
         ),
     },

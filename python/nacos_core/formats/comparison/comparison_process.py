@@ -19,7 +19,7 @@ def _compare(asked: Comparison) -> ComparedKeys:
         pair = Pair(asked.data_id, StoredContent(*asked.source), target, asked.known_secrets)
         if not asked.keys:
             return ComparedKeys(pair.compare(), None, "")
-        result = pair.copy(keys := pair.choose(asked.keys))
+        keys, result = pair.align(asked.keys)
     except (Uncertain, Malformed) as error:
         return ComparedKeys([], None, str(error))
     except RecursionError:

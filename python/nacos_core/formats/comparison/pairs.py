@@ -9,10 +9,12 @@ from nacos_core.formats.content_types import find_keyed_format, format_of
 from nacos_core.formats.keys import outline
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent, check_has_keys
+from nacos_core.formats.keys.editing import edit_keys
 from nacos_core.formats.keys.names import list_sections, split_item
 from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format, read_outline
 from nacos_core.formats.keys.twins import Twins
+from nacos_core.results.keys import KeyEdit
 from nacos_core.results.promotion import KeyDifference, Presence
 
 Outline: TypeAlias = outline.Outline[Any]
@@ -79,6 +81,46 @@ class Pair:
         check_result(target, result, chosen)
         added = [each.key for each in chosen if each.key not in self._target.settings]
         self._check_numbered_keys(result, added)
+        return after
+
+    def align(self, names: Sequence[str]) -> tuple[list[str], StoredContent]:
+        """Return the keys that change, and the result of ``copy``. New keys keep their comments, and extra ones go."""
+        extra = [each for each in names if each in self._target.settings and each not in self._source.settings]
+        others = [each for each in names if each not in extra]
+        copied = self.choose(others) if others else []
+        after = self.copy(copied)
+        for key in copied:
+            if key not in self._target.settings and not self._source.describe(self._source.settings[key]).is_hidden:
+                after = self._add_comments(after, key)
+        if extra:
+            removals = [KeyEdit(each, None) for each in extra]
+            after = edit_keys(KeyedContent(after, self.format, (), "the target"), removals).content.stored
+        return [*copied, *extra], after
+
+    def _add_comments(self, stored: StoredContent, key: str) -> StoredContent:
+        """Return a content in which a key has its comments of the source, if its layout has room for them."""
+        source, old = self._source.outline, self._source.settings[key]
+        earliest = max(
+            (it.end for each in source.settings.values() for it in each.parts if it.end <= old.parts[0].key_start),
+            default=0,
+        )
+        if not (spans := source.list_comment_spans(old, earliest)):
+            return stored
+        target = read_outline(stored, self.format, "the target")
+        start = target.settings[key].parts[0].key_start
+        line_start, line_end = target.find_line_start(start), target.find_line_end(start)
+        indent, line_break = target.text[line_start:start], "\r\n" if "\r\n" in target.text else "\n"
+        if indent.strip():
+            return stored
+        above = "".join(indent + source.text[at:end] + line_break for at, end in spans if at < old.parts[0].key_start)
+        behind = "".join(" " + source.text[at:end] for at, end in spans if at > old.parts[0].key_start)
+        behind = "" if target.text[:line_end].endswith(behind.strip()) else behind
+        text = target.apply([outline.Edit(line_start, line_start, above), outline.Edit(line_end, line_end, behind)])
+        after = stored._replace(content=BOM + text if stored.content.startswith(BOM) else text)
+        try:
+            check_result(target, read_outline(after, self.format, "the target"), [])
+        except Uncertain:
+            return stored
         return after
 
     def _find_keys(self, names: Sequence[str]) -> set[str]:

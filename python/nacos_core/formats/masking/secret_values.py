@@ -30,6 +30,11 @@ _TRAILER_DISTANCE_CHARACTERS: Final = 80
 """A comment that is further away is not checked for standing in the line of a value."""
 
 _is_former_secret = re.compile(r"\A\s*+[!-~]++\Z|(?<![!-~])(?!http)(?=[!-~]{5})[!-/:-~]*+\d").search
+_is_remark = re.compile(
+    r"(?i)\s*+(?:db|dev|prod|production|staging|local|primary|replica|main|database|required|optional|todo|fixme|"
+    r"rotated|old|new|shared|read-?only|vault|\d{4}-\d\d-\d\d)"
+).fullmatch
+"""Words that people write beside a password, and that nobody has as one."""
 _is_frame = re.compile(
     r"(?>Bearer|Basic|\$\{[\w.\[\]-]++:-?|\\?[\"']|[\s{};])*+(?:(?<=\s)#(?> [A-Za-z,.!]++){2,}+)?"
 ).fullmatch
@@ -209,7 +214,7 @@ def _scan_document(text: str, type: str, root: Path, depth: int) -> list[Secret]
 
 def _scan_trailer(text: str, value_end: int, comment: Leaf) -> Iterator[Secret]:
     line = comment.value.partition("\n")[0].rstrip()
-    if "\n" not in text[value_end : comment.start] and _is_former_secret(line):
+    if "\n" not in text[value_end : comment.start] and _is_former_secret(line) and not _is_remark(line):
         start = comment.start + len(line) - len(line.lstrip())
         yield Secret(start, comment.start + len(line), hash((comment.path.identity, "#")), line.lstrip())
 
@@ -274,7 +279,8 @@ def _without_references(content: str, secrets: list[Secret]) -> Iterator[Secret]
             yield each
             continue
         for first, end in (*parts, (start, each.end)):
-            if not _is_frame(content, first, end):
+            before, sign, remark = content[first:end].partition(" #")
+            if not _is_frame(content, first, first + len(before) if sign and _is_remark(remark) else end):
                 yield Secret(first, end, each.place, content[first:end])
 
 

@@ -6,6 +6,7 @@ from typing import Final, Literal
 import msgspec
 import trio
 
+from nacos_core.common.reasons import read_reason
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive import ArchiveRefused
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
@@ -44,6 +45,8 @@ class ImportedConfig(msgspec.Struct, rename="camel"):
     """The new content of a changed configuration; null for the last ones if they are large."""
     hidden: tuple[str, str] | None = None
     """The current and the new content with masks, if they have secrets."""
+    coded_reason: str = ""
+    """The reason as in the header `Nacos-Reason`, if it has a code."""
 
 
 class ImportPreview(msgspec.Struct, rename="camel"):
@@ -100,9 +103,9 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             found.append(ImportedConfig(each.group, each.data_id, "refused", str(lost)))
             refusals.append(str(lost))
             return
-        if why := _explain_values(call, command):
-            found.append(ImportedConfig(each.group, each.data_id, "refused", why))
-            refusals.append(why)
+        if why := _check_values(call, command):
+            found.append(ImportedConfig(each.group, each.data_id, "refused", str(why), coded_reason=read_reason(why)))
+            refusals.append(str(why))
             return
         current = configs.get(*key)
         state: State = "new" if current is None else "changed"
@@ -129,16 +132,16 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
     return ImportPreview(found, unpacked.unrecognized, refusals[0])
 
 
-def _explain_values(call: Call, command: PublishConfig) -> str:
-    """Return why a publication is refused for its references, or for lacking them; empty if it is not."""
+def _check_values(call: Call, command: PublishConfig) -> CommandRefused | None:
+    """Return the refusal of a publication for its references, or for lacking them."""
     context, request = call.context, call.request
     try:
         if secret := next(find_forbidden(context.state, command, partial(may, context, request))):
-            return f"user {explain_forbidden(request.user, secret)}"
+            return CommandRefused(f"user {explain_forbidden(request.user, secret)}")
         check_fillings([command], context.state)
     except CommandRefused as error:
-        return str(error)
-    return ""
+        return error.with_traceback(None)
+    return None
 
 
 async def _check_contents(call: Call, accepted: list[tuple[ImportedConfig, PublishConfig]]) -> str:

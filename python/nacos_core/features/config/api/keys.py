@@ -28,7 +28,9 @@ def _read_keys(name: str, text: str) -> tuple[str, ...]:
 class CompareKeys(Parameters):
     key: Key = VIEWED_KEY
     source: str = text("source", "Id of the namespace to compare with (default: public).")
-    keys: tuple[str, ...] = converted(Input("keys", "The keys to copy, as a list in JSON."), _read_keys, ())
+    keys: tuple[str, ...] = converted(
+        Input("keys", "The keys to copy, as a list in JSON. Those that the source lacks are removed."), _read_keys, ()
+    )
 
 
 @endpoint(POST("/nacos/v3/console/cs/config/keys"), access="permission", response=ComparedKeys, statuses=(404,))

@@ -116,6 +116,8 @@ class _Change:
         objections = list_objections(self._config, edited.warnings)
         warnings = [each for each in edited.warnings if self._is_dry_run or not each.needs_consent]
         texts, edits = [each.text for each in warnings], _merge_edits(start, edited)
+        if self._has_values:  # on another base, its edits alone would not make a template
+            edits = ()
         answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(texts))
         command = self._build_command(start, start.version, edited.content)
         writes, request, plan = self._context.writes, self._call.request, self._wanted.plan
@@ -158,7 +160,7 @@ class _Change:
         question = EditKeys(
             data_id,
             known,
-            to_stored(version),
+            to_stored(version)._replace(is_template=False) if self._has_values else to_stored(version),
             earlier,
             wanted.edits,
             wanted.expected,
