@@ -108,7 +108,8 @@ def test_promotion_warns_of_a_later_formal_version(node: NodeProcess, open_view:
     publish(node, namespace, "a.yaml", "port: 1\n")
     publish(node, namespace, "a.yaml", "port: 2\n", grayPercent="40")
     page = open_view(f"releases?namespace={namespace}&group=G&name=a.yaml")
-    page.get_by_role("button", name="Release to all").click()
+    with page.expect_response("**/console/forecast/**"):
+        page.get_by_role("button", name="Release to all").click()
     dialog = page.locator("dialog")
     expect(dialog).to_contain_text(namespace)
     publish(node, namespace, "a.yaml", "port: 3\n", srcUser="ann")

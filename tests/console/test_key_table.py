@@ -106,7 +106,8 @@ def test_change_of_a_colleague_is_not_overwritten(node: NodeProcess, open_view: 
         page.reload()
         page.get_by_label(f"Value of {key}").fill("30")
         expect(page.get_by_role("row").filter(has_text=key).locator("time")).to_be_visible()
-        expect(review(page)).to_be_visible()
+        with page.expect_response("**/console/forecast/**"):
+            review(page)
         assert change(User(node.port, ""), {key: "777"}, namespaceId=namespace).status == 200
         button(page, "Publish").click()
         expect(page.get_by_role("alert")).to_contain_text(f"someone else has changed {key}.")

@@ -91,13 +91,14 @@ def test_conflicts_are_decided_one_by_one(node: NodeProcess, open_view: OpenView
 def test_attributes_of_a_colleague_stay(node: NodeProcess, open_view: OpenView) -> None:
     """The md5 does not change with the attributes, and the colleague publishes while the dialog is open."""
     namespace, page = edit(node, open_view, "a\n", "b\n", desc="old", configTags="core")
-    dialog = review(page)
+    with page.expect_response("**/console/forecast/**"):
+        dialog = review(page)
     expect(dialog).to_contain_text(namespace)
     publish(node, namespace, "a.txt", "a\n", type="yaml", desc="Owned by finance", configTags="pci", srcUser="ann")
     dialog.get_by_role("button", name="Publish").click()
     expect(dialog).to_contain_text("Nothing is published yet")
     expect(dialog.get_by_role("listitem").filter(has_text="Owned by finance")).to_contain_text("Change by ann")
-    with page.expect_request(lambda request: request.method == "POST") as sent:
+    with page.expect_request("**/v3/console/cs/config") as sent:
         confirm(page)
     assert {"desc", "configTags", "type", "appName", "schema"}.isdisjoint(sent.value.post_data_json or {"desc"})
     found = published(node, namespace, "a.txt")

@@ -146,8 +146,7 @@ def test_preview_quotes_a_text_by_its_name(node: NodeProcess, open_view: OpenVie
     page.get_by_role("button", name="Preview result").click()
     expect(page.locator("pre")).to_have_text('motto: "a: b"\nurl: a:******@b')
     append_and_review(page, "\nnew: ${{ gone }}")
-    page.get_by_role("button", name="Publish", exact=True).click()
-    expect(page.locator("dialog").get_by_role("alert").locator("code")).to_contain_text("value set gone")
+    expect(page.locator("dialog").get_by_role("alert").get_by_role("link")).to_have_text("Create gone")
 
 
 def test_editor_marks_new_references_to_secrets_without_the_right(
@@ -173,8 +172,8 @@ def test_editor_marks_new_references_to_secrets_without_the_right(
     expect(page.locator(".cm-lintRange-error")).to_have_text(["${{db.key}}"])
     assert accessibility_errors(page) == []
     page.get_by_role("button", name="Review and publish").click()
-    page.get_by_role("button", name="Publish", exact=True).click()
-    expect(page.locator("dialog").get_by_role("alert")).to_contain_text(f"permission for thisUser '{ann}' needs")
+    expect(page.locator("dialog").get_by_role("alert")).to_contain_text(f"User '{ann}' needs")
+    expect(page.get_by_role("button", name="Publish", exact=True)).to_be_disabled()
 
 
 def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: OpenView) -> None:

@@ -57,12 +57,10 @@ def press(dialog: Locator, name: str) -> None:
     dialog.get_by_role("button", name=name, exact=True).click()
 
 
-def write_archive(path: Path, contents: dict[str, str], metadata: str = "") -> Path:
+def write_archive(path: Path, contents: dict[str, str]) -> Path:
     with zipfile.ZipFile(path / "a.zip", "w") as archive:
         for name, text in contents.items():
             archive.writestr(f"G/{name}", text)
-        if metadata:
-            archive.writestr(".metadata.yml", metadata)
     return path / "a.zip"
 
 
@@ -112,13 +110,15 @@ def test_import_spares_the_fix_of_a_colleague(node, client, namespace, content, 
 def test_import_of_templates_links_to_the_missing_value(node, client, namespace, open_view, tmp_path):
     client.values.set("host", "db1")
     client.config.set("t.yaml", "host: ${{ host }}\n", group="G", values=True)
-    archive = User(node.port, "").ask("GET", "/nacos/v3/console/cs/config/export", namespaceId=namespace)
-    (tmp_path / "a.zip").write_bytes(archive.body)
+    page = open_view(f"transfer?namespace={namespace}")
+    with page.expect_download() as download:
+        button(page, "Export 2 configurations").click()
+    download.value.save_as(tmp_path / "a.zip")
     client.namespaces.create(target := phrases.unique("target"))
-    page = open_view(f"transfer?namespace={target}")
+    page.goto(f"http://{node.address}/nacos/ui/transfer?namespace={target}")
     page.locator("input[type=file]").set_input_files(tmp_path / "a.zip")
     expect(page.get_by_role("link", name="Create host")).to_be_visible()
-    expect(button(page, "Import 1 configuration")).to_be_disabled()
+    expect(page.get_by_role("button", name="Import ")).to_be_disabled()
     expect(page.locator("main")).not_to_contain_text("nacos-core value")
 
 
@@ -159,6 +159,9 @@ def test_references_in_keys_make_a_template(node, client, namespace, open_view):
     client.values.set("db.host", "db1")
     publish(node, namespace, NAME, "password: hunter1 # db\nhost: x\n")
     page = open_view(f"keys?namespace={namespace}&group=G&name={NAME}")
+    page.get_by_label("Value of password").fill("${{ db.pasword }}")
+    review(page)
+    expect(page.get_by_role("link", name="Create db.pasword")).to_be_visible()
     for key in ("password", "host"):
         page.get_by_label(f"Value of {key}").fill(f"${{{{ db.{key} }}}}")
         dialog = review(page)
@@ -216,7 +219,7 @@ def test_gray_dialogs_name_the_rollout_and_a_colleague(node, client, namespace, 
     client.changes.undo(id)
     publish(node, namespace, NAME, "pool: 7\n", grayPercent="5")
     press(dialog, "Publish")
-    expect(dialog).to_contain_text("This replaces the running gray release percent")
+    expect(dialog).to_contain_text(CHANGED)
     page.keyboard.press("Escape")
     button(page, "Cancel").click()
     for number, action in enumerate(("Release to all", "End"), 8):
@@ -258,6 +261,7 @@ def test_mcp_versions_and_latest_stay(node: NodeProcess, namespace: str, open_vi
     dialog.get_by_label("Protocol").select_option("stdio")
     dialog.get_by_label("Command").fill('npx -y fs "/my docs"')
     page.keyboard.press("Enter")
+    expect(dialog).to_have_count(0)
     for version, is_latest in (("1.1.0", True), ("1.0.1", False)):
         page.get_by_label("Version", exact=True).select_option("1.0.0")
         expect(page.get_by_label("Version", exact=True)).to_have_value("1.0.0")
@@ -338,6 +342,8 @@ def test_restricted_user_gets_reviews_and_refusals(guarded, accounts, open_view,
         dialog.get_by_label("Reason").fill(view)
         press(dialog, "Request review")
         expect(page.get_by_text("It waits for the approval of a second person.")).to_be_visible()
+        press(ask(page, "Withdraw"), "Withdraw")
+        expect(dialog).to_have_count(0)
 
     where, archive = f"group=G&name={NAME}", write_archive(tmp_path, {"b.yaml": "b: 1\n"})
     request_review(f"keys?{where}", lambda: page.get_by_label("Value of port").fill("2"), "Review and publish")

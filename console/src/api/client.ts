@@ -137,6 +137,7 @@ async function send(method: string, path: string, init: RequestInit = {}, isRead
   if (token) headers.set("accessToken", token);
   // Other sites cannot send this header, so the node knows its own pages even if a proxy changes `Host`.
   headers.set("X-Nacos-Console", "1");
+  headers.set("Nacos-Error", "1"); // asks for the codes of refusals
   const controller = new AbortController();
   const { signal } = controller;
   const timer = isRead ? setTimeout(() => controller.abort(), READ_TIMEOUT_MS) : undefined;

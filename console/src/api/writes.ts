@@ -45,7 +45,6 @@ const isObjection = fields({ code: isText, text: isText, item: optional(isText),
 const isItem = fields({ namespaceId: isText, groupName: isText, dataId: isText, grayName: isText, effect: oneOf(["creates", "changes", "removes"] as const) });
 const isPicture = fields({
   seen: isText,
-  isUnchanged: isFlag,
   items: listOf(isItem),
   meetings: listOf(isMeeting),
   objections: listOf(isObjection),

@@ -106,7 +106,7 @@ class Call(msgspec.Struct, eq=False):
         reply = self.style.failure(error, self.request.path, self.context.wall_clock())
         if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
             reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
-        if self.draft is not None and (reason := read_reason(error)):
+        if ERROR_HEADER in self.request.headers and (reason := read_reason(error)):
             reply = reply._replace(headers=(*reply.headers, (REASON_HEADER, reason)))
         self._send(reply)
 

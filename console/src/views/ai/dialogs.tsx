@@ -50,6 +50,8 @@ export function ChangeFiles({ resource, content, onClose, onDone }: ChangeProps 
         <TextField label={t("version")} help={!needsVersion && !isDraft && t("nextVersion")} value={version} onInput={setVersion} />
         <TextField label={t("message")} value={message} onInput={setMessage} />
       </div>
+      <Checkbox label={t("onlyDraft")} isChecked={!isPublished} onChange={(isOn) => setIsPublished(!isOn)} />
+      {isPublished && latest.field}
       <SelectField
         label={t("file")}
         value={path}
@@ -57,8 +59,6 @@ export function ChangeFiles({ resource, content, onClose, onDone }: ChangeProps 
         options={files.filter((each) => each.encoding !== "base64").map((each) => ({ value: each.path, text: each.path }))}
       />
       <TextArea label={t("content")} value={text.replaceAll("\r\n", "\n")} onInput={edit} rows={16} isCode />
-      <Checkbox label={t("onlyDraft")} isChecked={!isPublished} onChange={(isOn) => setIsPublished(!isOn)} />
-      {isPublished && latest.field}
     </WriteDialog>
   );
 }

@@ -52,11 +52,11 @@ export function ChangeServer({ resource, server, onClose, onDone }: ChangeProps 
         <TextField label={t("version")} help={t("versionHelp")} value={version} onInput={setVersion} />
         <TextField label={t("description")} value={description} onInput={setDescription} />
       </div>
+      {latest.field}
       {isLocal && (
         <TextArea label={t("command")} value={command} onInput={setCommand} error={errorOf(command)} rows={8} isCode />
       )}
       <TextArea label={t("tools")} value={tools} onInput={setTools} error={errorOf(tools)} rows={14} isCode />
-      {latest.field}
     </WriteDialog>
   );
 }

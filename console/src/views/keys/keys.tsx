@@ -17,6 +17,8 @@ import { Table } from "../../components/table";
 import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
 import { Trouble } from "../changes/trouble";
+import { ForecastNotice } from "../meetings/forecast";
+import { abortRollout } from "../publish/dialog";
 import { columnsOf } from "./columns";
 import { type Drafts, type Edit, findOutdated, findProblem, loadKeys, newRow, rebase, type Row, useKeys, withEdit } from "./drafts";
 import { KeyHistory } from "./history";
@@ -38,6 +40,7 @@ function Keys({ name }: { name: ConfigKey }) {
   const [opened, setOpened] = useState<{ row: Row; edit: Edit | undefined }>();
   const [preview, setPreview] = useState<Preview>();
   const [outdated, setOutdated] = useState<readonly string[]>([]);
+  const [refusal, setRefusal] = useState<{ drafts: Drafts; error: ApiError }>();
   const [message, setMessage] = useState("");
   const [showsEdited, setShowsEdited] = useState(false);
   const mayEdit = may("w", "config") && may("r", "config") && list.data !== undefined;
@@ -75,12 +78,15 @@ function Keys({ name }: { name: ConfigKey }) {
       return await send();
     } catch (error) {
       if (error instanceof ApiError && error.status === CONFLICT && (await noticeOthers())) return undefined;
-      throw error;
+      if (!(error instanceof ApiError && error.isWorded) || preview) throw error;
+      setRefusal({ drafts, error });
+      return undefined;
     }
   };
   const review = async () => {
     if (!drafts.size || problem) return;
     setOutdated([]);
+    setRefusal(undefined);
     setPreview(await unlessOutdated(() => loadPreview(name, drafts)));
   };
   const revise = async (revised: Drafts) => {
@@ -125,6 +131,7 @@ function Keys({ name }: { name: ConfigKey }) {
           {t("outdated", { keys: outdated.join(", ") })}
         </p>
       )}
+      {refusal?.drafts === drafts && <ForecastNotice error={refusal.error} onAbort={async (id, where) => (await abortRollout(id, where)) && review()} />}
       {problem && (
         <p class="notice bad" role="alert">
           {problem}

@@ -45,7 +45,7 @@ export function useForecast(write: Write | undefined, terms: Terms = {}) {
     return found;
   };
   useEffect(() => {
-    const timer = setTimeout(() => asked.current?.key !== key && load(), asked.current ? PAUSE_MS : 0);
+    const timer = setTimeout(() => asked.current?.key !== key && load(), asked.current?.key.startsWith(identify(write)) === false ? PAUSE_MS : 0);
     return () => clearTimeout(timer);
   }, [key]);
   const shown: Forecast = loaded?.key === key ? loaded : {};
