@@ -235,11 +235,24 @@ def test_key_that_is_repeated_far_away_is_invalid(first, last):
 
 
 def test_pieces_with_the_same_key_that_change_places_change_that_key():
-    text = f"a=1\n{FILLING}a=2\n{FILLING.replace('fill', 'pad')}".replace(": ", "=")
-    first, *others, last = (each.text for each in pieces.cut(text, "properties"))
-    versions = [store("".join(each), "properties") for each in ([first, *others, last], [*others, first, last])]
+    first, one, other, *rest = (each.text for each in pieces.cut(FILLING.replace(": ", "="), "properties"))
+    one, other = f"{one}a: 1\n", f"{other}a: 2\n"
+    versions = [store("".join([first, *each, *rest]), "properties") for each in ([one, other], [other, one])]
     ((change,),) = ask(messages.TraceKeys("a", frozenset(), versions, [(0, 1)], "", False))[1]["changes"]
     assert (change["key"], change["after"]["value"]) == ("a", "1")
+
+
+def test_key_keeps_the_profile_that_a_distant_line_names():
+    version = store(f"a: 1\n---\n{FILLING}a: 2\n{FILLING.replace('fill', 'pad')}spring.profiles: p\n", "yaml")
+    assert ask(messages.ListKeys("a", frozenset(), version, "a", False, False))[1]["keys"][0]["value"] == "1"
+
+
+def test_comment_before_a_document_has_the_same_place_in_pieces(monkeypatch):
+    text = f"{FILLING}db:\n  a: 1\n  # password: hunter2\n---\n{FILLING}"
+    (in_pieces,) = read_secrets(text, "yaml")
+    forget_readings()
+    monkeypatch.setattr(pieces, "CUT_CHARACTERS_MAX", 0)
+    assert read_secrets(text, "yaml") == [in_pieces]
 
 
 def write_long(format, sections_count, version):
