@@ -172,19 +172,6 @@ export function mayOverride(where = "*"): boolean {
   return isAdministrator() || (session.value?.namespaces ?? []).some((each) => ["*", each.namespace].includes(where) && each.mayOverride);
 }
 
-/** The namespace and the group of a configuration. */
-export interface Place {
-  namespaceId: string;
-  groupName: string;
-}
-
-/** Return the namespaces in which the user needs a review to change these configurations. */
-export function findProtected(places: readonly Place[]): string[] {
-  return (session.value?.namespaces ?? [])
-    .filter((each) => each.needsReview && places.some((it) => it.namespaceId === each.namespace && !each.exemptGroups.includes(it.groupName)))
-    .map((each) => each.namespace);
-}
-
 /** Return whether the user may see everything that an administrator sees. */
 export function readsAll(): boolean {
   return session.value?.readsAll ?? false;

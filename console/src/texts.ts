@@ -43,5 +43,7 @@ export function translate(text: Text, values: Record<string, string | number> = 
  *     t("found", { count: 3 })
  */
 export function textsOf<Name extends string>(table: Record<Name, Text>) {
-  return (name: Name, values?: Record<string, string | number>): string => translate(table[name], values);
+  const t = (name: Name, values?: Record<string, string | number>): string => translate(table[name], values);
+  // The texts for the codes of the node have those codes as their names, in quotes.
+  return Object.assign(t, { has: (code: string): code is Name => Object.hasOwn(table, code) });
 }

@@ -110,7 +110,7 @@ def test_change_of_a_colleague_is_not_overwritten(node: NodeProcess, open_view: 
             review(page)
         assert change(User(node.port, ""), {key: "777"}, namespaceId=namespace).status == 200
         button(page, "Publish").click()
-        expect(page.get_by_role("alert")).to_contain_text(f"someone else has changed {key}.")
+        expect(page.get_by_text(f"someone else has changed {key}.")).to_be_visible()
         assert "777" in published(node, namespace, "a.yaml")["content"]
         review(page)
         button(page, "Publish").click()

@@ -113,8 +113,6 @@ def test_session_without_authentication_has_all_rights(node: NodeProcess) -> Non
         "naming": "rw",
         "value": "rw",
         "mayOverride": True,
-        "needsReview": False,
-        "exemptGroups": [],
     }
 
 

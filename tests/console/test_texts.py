@@ -7,9 +7,10 @@ import pytest
 
 SOURCES = Path(__file__).parents[2] / "console" / "src"
 TABLES = sorted(path for path in SOURCES.rglob("texts.ts") if path.parent != SOURCES)
+TABLES.append(SOURCES / "api" / "reasons.ts")
 CHINESE = re.compile(r"[\u4e00-\u9fff]")
-# `name: ["English", "Chinese"]`, on one line or on several.
-_entry = re.compile(r'^  (\w+): \[\s*"((?:[^"\\]|\\.)*)",\s*"((?:[^"\\]|\\.)*)",?\s*\],$', re.MULTILINE)
+# `name: ["English", "Chinese"]`, on one line or on several. A name in quotes is a code of the node.
+_entry = re.compile(r'^  (\w+|"[\w-]+"): \[\s*"((?:[^"\\]|\\.)*)",\s*"((?:[^"\\]|\\.)*)",?\s*\],$', re.MULTILINE)
 
 
 def entries(table: Path) -> dict[str, tuple[str, str]]:
@@ -23,7 +24,7 @@ def name_of(path: Path) -> str:
 @pytest.mark.parametrize("table", TABLES, ids=name_of)
 def test_texts_exist_in_both_languages(table: Path) -> None:
     found = entries(table)
-    assert len(found) == len(re.findall(r"^  \w+: \[", table.read_text(), re.MULTILINE)), "one entry was not parsed"
+    assert len(found) == len(re.findall(r'^  [\w"-]+: \[', table.read_text(), re.MULTILINE)), "one entry was not parsed"
     for name, (english, chinese) in found.items():
         assert english, name
         assert chinese, name
@@ -35,7 +36,7 @@ def test_texts_exist_in_both_languages(table: Path) -> None:
 def test_every_text_is_used(table: Path) -> None:
     users = [path for path in table.parent.glob("*.ts*") if path != table]
     used = set(re.findall(r'"(\w+)"', "\n".join(path.read_text() for path in users)))
-    assert set(entries(table)) - used == set()
+    assert {name for name in entries(table) if '"' not in name} - used == set()
 
 
 def test_components_contain_no_texts() -> None:

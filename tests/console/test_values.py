@@ -78,7 +78,7 @@ def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess
     dialog.get_by_role("button", name="Save").click()
     expect(page.get_by_role("definition").filter(has_text=other)).to_be_visible()
     page.get_by_role("button", name="Delete").click()
-    expect(dialog).to_contain_text("1 configuration uses this value")
+    expect(dialog).to_contain_text("a.json still uses this value")
     user.do("DELETE", "/nacos/v3/admin/cs/config", namespaceId=namespace, groupName="G", dataId="a.json")
     page.reload()
     confirm(page, "Delete")

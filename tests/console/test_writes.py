@@ -228,7 +228,7 @@ def test_gray_dialogs_name_the_rollout_and_a_colleague(node, client, namespace, 
         publish(node, namespace, NAME, f"pool: {number}\n", grayPercent="5")
         press(dialog, action)
         expect(dialog).to_contain_text(f"pool: {number}" if number == 8 else "Somebody has changed this")
-    assert (content(), len(client.gray.list(NAME, group="G"))) == (CONTENT, 1)
+    assert (content(), len(list(client.gray.list(NAME, group="G")))) == (CONTENT, 1)
 
 
 def test_lock_of_the_next_holder_stays(node: NodeProcess, open_view: OpenView) -> None:
@@ -273,6 +273,7 @@ def test_mcp_versions_and_latest_stay(node: NodeProcess, namespace: str, open_vi
         expect(button(page, "Publish")).to_be_disabled()
         dialog.get_by_label("Version", exact=True).fill(version)
         press(dialog, "Publish")
+        expect(dialog).to_have_count(0)
         expect(page.get_by_label("Version", exact=True)).to_have_value(version)
     assert user.do("GET", path, **key)["latest"] == "1.1.0"
     assert '["-y","fs","/my docs"]' in json.dumps(user.do("GET", f"{path}/version", **key)).replace("\\", "")

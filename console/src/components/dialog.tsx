@@ -2,9 +2,8 @@
 
 import { signal } from "@preact/signals";
 import { type ComponentChildren, Fragment, toChildArray } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { titleOf, toApiError } from "./data";
-import { TextField } from "./fields";
 import { IconButton } from "./icon_button";
 import { NamespaceTag } from "./namespace";
 import { t } from "./texts";
@@ -79,17 +78,6 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide, t
   );
 }
 
-interface Question {
-  title: string;
-  namespace?: Namespaces;
-  text?: ComponentChildren;
-  /** Text of the button that does it. */
-  action?: string;
-  isDangerous?: boolean;
-  /** A text that the user must type first. For changes that cannot be undone. */
-  typed?: string;
-}
-
 /** The dialogs that belong to no view. A root of their own would repeat the ids of the page, and so lose their labels. */
 const asked = signal<readonly { dialog: ComponentChildren }[]>([]);
 
@@ -106,9 +94,21 @@ export function showDialog<Answer>(render: (end: (answer: Answer) => void) => Co
   });
 }
 
-/** Ask about something that is no write: `if (await confirm({ title: "Discard your changes?" })) …` */
-export function confirm(question: Question): Promise<boolean> {
-  return showDialog((answer) => <Confirmation {...question} answer={answer} />);
+/** Ask before the input of the user is dropped. */
+export function confirmDiscard(title: string, text?: string): Promise<boolean> {
+  return showDialog((answer) => {
+    const actions = (
+      <>
+        <button type="button" onClick={() => answer(false)}>
+          {t("cancel")}
+        </button>
+        <button type="button" class="danger" onClick={() => answer(true)}>
+          {t("leaveAction")}
+        </button>
+      </>
+    );
+    return <Dialog title={title} onClose={() => answer(false)} actions={actions} children={text} />;
+  });
 }
 
 interface ToastOptions {
@@ -183,37 +183,5 @@ function showMessage({ id, text, title, details, isError, isWarning }: Message) 
       </div>
       <IconButton icon="close" label={t("close")} onClick={() => closeMessage(id)} />
     </div>
-  );
-}
-
-function Confirmation(props: Question & { answer: (isYes: boolean) => void }) {
-  const { title, namespace, text, action, isDangerous, typed, answer } = props;
-  const [entered, setEntered] = useState("");
-  return (
-    <Dialog
-      title={title}
-      namespace={namespace}
-      onClose={() => answer(false)}
-      actions={
-        <>
-          <button type="button" onClick={() => answer(false)}>
-            {t("cancel")}
-          </button>
-          <button
-            type="button"
-            class={isDangerous ? "danger" : "primary"}
-            disabled={typed !== undefined && entered !== typed}
-            onClick={() => answer(true)}
-          >
-            {action ?? t("confirm")}
-          </button>
-        </>
-      }
-    >
-      {text}
-      {typed !== undefined && (
-        <TextField label={t("typeToConfirm", { text: typed })} value={entered} onInput={setEntered} />
-      )}
-    </Dialog>
   );
 }

@@ -12,7 +12,6 @@ export const t = textsOf({
   ],
   close: ["Close", "关闭"],
   configsRefused: ["You may not read the configurations of {name}.", "您无权读取 {name} 中的配置。"],
-  confirm: ["Continue", "继续"],
   controlCharacter: ["A control character is not allowed", "不允许使用控制字符"],
   copied: ["Copied", "已复制"],
   copy: ["Copy", "复制"],
@@ -39,7 +38,6 @@ export const t = textsOf({
   noneReadable: ["There is nothing here that you may read", "这里没有您有权读取的内容"],
   noUseKnown: ["none known", "无记录"],
   now: ["now", "刚刚"],
-  refused: ["Not changed: {count}", "未更改：{count}"],
   reload: ["Load again", "重新加载"],
   retry: ["Try again", "重试"],
   rows: ["{count} found", "共 {count} 项"],
@@ -51,7 +49,6 @@ export const t = textsOf({
   stale: ["This view may be out of date.", "此页面的内容可能已过时。"],
   syntaxError: ["This is not valid XML", "XML 格式不正确"],
   takeOver: ["Take over these lines", "采用这些行"],
-  typeToConfirm: ["Type {text} to confirm", "输入 {text} 以确认"],
   undoChange: ["Undo", "撤销"],
   valuesRefused: ["You may not see the values of {name}.", "您无权查看 {name} 中的变量。"],
 });

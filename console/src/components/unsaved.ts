@@ -1,6 +1,6 @@
 import { useEffect, useRef } from "preact/hooks";
 import { guardLeaving } from "../address";
-import { confirm } from "./dialog";
+import { confirmDiscard } from "./dialog";
 import { t } from "./texts";
 
 /** Ask before the user leaves a view with unsaved changes. Call the returned function once they are saved. */
@@ -9,7 +9,7 @@ export function useUnsaved(isChanged: boolean): () => void {
   useEffect(() => {
     if (!isChanged) return undefined;
     end.current = guardLeaving(() =>
-      confirm({ title: t("leave"), text: t("leaveText"), action: t("leaveAction"), isDangerous: true }),
+      confirmDiscard(t("leave"), t("leaveText")),
     );
     return () => end.current();
   }, [isChanged]);

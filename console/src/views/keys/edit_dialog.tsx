@@ -1,7 +1,7 @@
 /** The frame of the dialogs that add an edit to the draft. It asks before typed text is lost. */
 
 import type { ComponentChildren } from "preact";
-import { confirm, Dialog } from "../../components/dialog";
+import { confirmDiscard, Dialog } from "../../components/dialog";
 import { t } from "./texts";
 
 interface EditDialogProps {
@@ -20,7 +20,7 @@ export function EditDialog({ title, comment, isChanged, isComplete, onKeep, onCl
     onClose();
   };
   const close = async () => {
-    if (!isChanged || (await confirm({ title: t("discardValue"), action: t("discardAction"), isDangerous: true }))) onClose();
+    if (!isChanged || (await confirmDiscard(t("discardValue")))) onClose();
   };
   return (
     <Dialog

@@ -9,25 +9,6 @@ import { useData } from "../../components/data";
 import { may } from "../../session";
 import { t } from "./texts";
 
-const TEXTS = {
-  "aborts": "aborts",
-  "finishes": "finishes",
-  "outdates": "outdates",
-  "may-outdate": "mayOutdate",
-  "outdated": "outdated",
-  "revives": "revives",
-  "follows": "follows",
-  "blocks": "blocks",
-  "builds-on": "buildsOn",
-  "repeats": "repeats",
-  "overwrites": "overwrites",
-  "competes": "competes",
-  "overtaken-by": "overtakenByRequest",
-  "hidden-by": "someMissIt",
-  "hides": "hides",
-  "ends": "someLoseIt",
-} as const satisfies Record<Meeting["effect"], string>;
-
 /** The start of the id of a gray release. */
 const GRAY = "gray:";
 /** Clients are counted for this number of gray releases: each count is a question to all members. */
@@ -105,7 +86,7 @@ function OfRelease({ meeting: { id, item, effect }, isCounted }: { meeting: Meet
   }, []);
   const clients = data && !data.silentMemberCount ? data.clients : []; // without all clients, the text has no numbers
   const count = clients.filter((each) => each.grayName === grayName).length;
-  const text = count ? t(effect === "ends" ? "loseIt" : "missIt", { count, all: clients.length }) : t(TEXTS[effect]);
+  const text = count ? t(effect === "ends" ? "loseIt" : "missIt", { count, all: clients.length }) : t(effect);
   return <Sentence text={text} id={grayName} link={href("releases", { namespace: namespaceId, group: groupName, name: dataId })} />;
 }
 
@@ -113,7 +94,7 @@ function OfChange({ meeting, onAbort }: { meeting: Meeting; onAbort: Abort | und
   const { id, item, effect, isRollout } = meeting;
   const [namespace = ""] = item.split("/");
   const isOvertaken = isRollout && effect === "overtaken-by";
-  const text = t(isOvertaken ? "overtakenByRollout" : TEXTS[effect]);
+  const text = t(isOvertaken ? "overtakenByRollout" : effect);
   return (
     <>
       <Sentence text={text} id={id} link={href("change", { namespace, id })} />{" "}

@@ -1,45 +1,45 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
-  conflictMarks: ["{name} has the marks of a merge conflict.", "{name} 含有合并冲突标记。"],
-  doubtfulSecretBraces: [
+  "conflict-marks": ["{name} has the marks of a merge conflict.", "{name} 含有合并冲突标记。"],
+  "doubtful-secret-braces": [
     "Spring takes a part of the secret {name} for a placeholder or an expression. Choose one without braces.",
     "Spring 会把敏感值 {name} 的一部分当作占位符或表达式。请使用不含花括号的值。",
   ],
-  doubtfulSecretSpace: [
+  "doubtful-secret-space": [
     "The secret {name} begins or ends with white space, which nobody can see later.",
     "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",
   ],
-  empties: ["{name} becomes empty.", "{name} 将变为空。"],
-  endsChange: ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
-  fileName: ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
-  hasListeners: ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
-  invalidSyntax: ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
-  lastServing: [
+  "empties": ["{name} becomes empty.", "{name} 将变为空。"],
+  "ends-change": ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
+  "file-name": ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
+  "has-listeners": ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
+  "invalid-syntax": ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  "last-serving": [
     "No other instance of {name} is serving. Calls to this service will fail.",
     "{name} 没有其他可用实例，对该服务的调用将会失败。",
   ],
-  losesKeys: ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
-  notAtomic: [
+  "loses-keys": ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
+  "not-atomic": [
     "This is too large to be written all or nothing, so a failure could stop it halfway.",
     "内容过多，无法一次性全部写入，出错时可能只完成一部分。",
   ],
-  omitsFiles: ["The import would leave out {name}.", "导入将不包含 {name}。"],
-  overtaken: ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
-  plainSecret: ["{name} looks like a secret, but every viewer could read it as a plain value.", "{name} 看起来是敏感值，但作为普通变量，所有查看者都能读到它。"],
-  replacesContent: ["This one line replaces the whole content of {name}.", "这一行将替换 {name} 的全部内容。"],
-  revivesChange: ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
-  schemaUnenforced: [
+  "omits-files": ["The import would leave out {name}.", "导入将不包含 {name}。"],
+  "overtaken": ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
+  "plain-secret": ["{name} looks like a secret, but every viewer could read it as a plain value.", "{name} 看起来是敏感值，但作为普通变量，所有查看者都能读到它。"],
+  "replaces-content": ["This one line replaces the whole content of {name}.", "这一行将替换 {name} 的全部内容。"],
+  "revives-change": ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
+  "schema-unenforced": [
     "The schema of {name} would check nothing. That needs a JSON Schema, and a type that has schemas.",
     "{name} 的 Schema 不会进行任何检查。需要有效的 JSON Schema，且类型须支持 Schema。",
   ],
-  textUnfit: ["{place} cannot carry the text of {name}, so applications would read another one: {why}", "{place} 无法容纳 {name} 的文本，应用程序将读到不同的文本：{why}"],
-  unchecked: ["The syntax of {name} could not be checked, because {why}.", "无法检查 {name} 的语法：{why}。"],
-  undoesChange: ["This would undo a later change of {name}.", "此操作会撤销 {name} 之后的更改。"],
-  unencrypted: ["The name {name} promises an encryption, but the content would be stored as plain text.", "名称 {name} 表示内容已加密，但内容将以明文存储。"],
-  unfilledReference: [
+  "text-unfit": ["{place} cannot carry the text of {name}, so applications would read another one: {why}", "{place} 无法容纳 {name} 的文本，应用程序将读到不同的文本：{why}"],
+  "unchecked": ["The syntax of {name} could not be checked, because {why}.", "无法检查 {name} 的语法：{why}。"],
+  "undoes-change": ["This would undo a later change of {name}.", "此操作会撤销 {name} 之后的更改。"],
+  "unencrypted": ["The name {name} promises an encryption, but the content would be stored as plain text.", "名称 {name} 表示内容已加密，但内容将以明文存储。"],
+  "unfilled-reference": [
     "{name} does not fill in values, so clients would get `{reference}` as it is written.",
     "{name} 未启用变量填入，客户端将原样获得 `{reference}`。",
   ],
-  unknownNamespace: ["The namespace {namespace} does not exist.", "命名空间 {namespace} 不存在。"],
+  "unknown-namespace": ["The namespace {namespace} does not exist.", "命名空间 {namespace} 不存在。"],
 });

@@ -116,7 +116,7 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
       if (!failure.isRefusal) throw failure;
       const again = await load(terms);
       if (!again.error && !failure.isOutdated && !failure.isObjected) throw failure;
-      setNews(failure.isOutdated ? "outdated" : "notMade");
+      setNews(again.error ? undefined : failure.isOutdated ? "outdated" : "notMade");
     }
   };
 
@@ -151,6 +151,7 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
         worded={props.worded}
         onAbort={async (id, where) => (await abortRollout(id, where)) && load()}
       />
+      {!onOutdated && ["outdated", "changed"].includes(error?.reason.code ?? "") && <p class="muted">{t("lookAgain")}</p>}
       {guarded !== undefined && (
         <p class="notice">
           {t("isProtected")} {canOverride && t("overrideHelp")}

@@ -21,6 +21,7 @@ export const t = textsOf({
   healthServiceHelp: ["Empty: all instances of the clients", "留空表示客户端的所有实例"],
   inSteps: ["In steps", "分批发布"],
   isProtected: ["This namespace is protected: a second person must approve the change.", "此命名空间受保护：变更须经另一人批准。"],
+  lookAgain: ["Nothing was written. Close this dialog, and load the page again.", "未写入任何内容。请关闭此对话框并重新加载页面。"],
   message: ["Reason", "变更说明"],
   messageHelp: ["Optional. The history shows it.", "可选，将显示在历史记录中。"],
   messageTooLong: ["Use at most {count} characters.", "最多 {count} 个字符。"],

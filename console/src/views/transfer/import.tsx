@@ -10,7 +10,6 @@ import { Dialog, toast, toastError } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { Choice } from "../../components/fields";
 import { Icon } from "../../components/icons";
-import { type Refusal, Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { ContentNotice } from "../configs/notices";
@@ -22,6 +21,8 @@ import { t } from "./texts";
 
 const IMPORT = "/nacos/v3/console/cs/config/import";
 
+const NAMED_COUNT_MAX = 10;
+
 type Imported = Preview["configs"][number];
 
 /** Choose an archive, see what would change, and import it. */
@@ -29,7 +30,6 @@ export function Import({ onImported }: { onImported: () => void }) {
   const input = useRef<HTMLInputElement>(null);
   const [chosen, setChosen] = useState<{ file: File; preview: Preview }>();
   const [policy, setPolicy] = useState<Policy>("OVERWRITE");
-  const [refused, setRefused] = useState<readonly Refusal[]>([]);
   const [isAsking, setIsAsking] = useState(false);
   const [isOver, setIsOver] = useState(false);
   const namespaceId = namespace();
@@ -37,7 +37,6 @@ export function Import({ onImported }: { onImported: () => void }) {
   useReturn(() => chosen?.preview.refusal && !isAsking && choose(chosen.file));
   const choose = async (file: File | undefined) => {
     if (!file) return;
-    setRefused([]);
     setChosen(undefined); // after a failure, the preview of another archive must not stay
     try {
       setChosen({ file, preview: await previewImport(file, namespaceId) });
@@ -54,14 +53,12 @@ export function Import({ onImported }: { onImported: () => void }) {
   const importText = written.length === 1 ? t("importOne") : t("importMany", { count: written.length });
   const showImported = (result: Data<typeof IMPORT, "post">, { items }: Picture) => {
     const failed = result.failData ?? [];
-    setRefused(
-      failed.map((each) => ({ key: { namespaceId, groupName: each.group, dataId: each.dataId }, reason: each.message || t("refused") })),
-    );
+    const details = failed.map((each) => <p key={each.group + each.dataId}>{`${each.group} / ${each.dataId}: ${each.message || t("refused")}`}</p>);
     setIsAsking(false);
     setChosen(undefined);
     // The node also counts those that it has left as they were.
     const counts = t("imported", { count: Math.min(items.length, result.succCount), skipped: result.skipCount });
-    if (result.succCount || !failed.length) toast(counts, failed.length ? { title: t("incomplete"), isWarning: true } : {});
+    toast(counts, failed.length ? { title: t("incomplete"), details: details.slice(0, NAMED_COUNT_MAX), isWarning: true } : {});
     onImported();
   };
   const describe = ({ items }: Picture) => {
@@ -129,7 +126,6 @@ export function Import({ onImported }: { onImported: () => void }) {
         )}
       </div>
       {refusal && <ForecastNotice error={refusal} />}
-      <Refusals refused={refused} />
       {chosen && <Configs preview={chosen.preview} />}
       {chosen && isAsking && (
         <PublishDialog

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { applying } from "../../api/configs";
 import { write } from "../../api/writes";
-import { Dialog, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { referenceTo } from "../../components/references";
 import { fullTime } from "../../components/time";
@@ -193,17 +193,9 @@ export function ShareValue({ details: { value }, ...ends }: ValueDialogProps) {
 export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
   const { namespaceId, name, usersCount } = details.value;
   const [revision] = useState(details.value.revision);
-  const title = t("removeTitle", { name });
-  return usersCount ? (
-    <Dialog title={title} namespace={namespaceId} onClose={onClose}>
-      <p class="notice" role="alert">
-        {t("inUse", { count: details.value.configsCount })}
-      </p>
-      <Users details={details} hasLinks />
-    </Dialog>
-  ) : (
+  return (
     <PublishDialog
-      title={title}
+      title={t("removeTitle", { name })}
       namespace={namespaceId}
       write={write.delete(VALUE, { namespaceId, name, revision })}
       action={t("remove")}
@@ -211,7 +203,7 @@ export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
       onDone={() => (toast(t("removed", { name })), onDone())}
       onClose={onClose}
     >
-      <p>{t("unused")}</p>
+      {usersCount ? <Users details={details} hasLinks /> : <p>{t("unused")}</p>}
     </PublishDialog>
   );
 }

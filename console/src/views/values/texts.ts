@@ -24,10 +24,6 @@ export const t = textsOf({
   ],
   hide: ["Hide", "隐藏"],
   hidePreview: ["Close preview", "关闭预览"],
-  inUse: [
-    "{count} {configuration uses|configurations use} this value. Remove the references first.",
-    "有 {count} 个配置正在使用此变量。请先删除这些引用。",
-  ],
   isSecret: ["Secret: hide it from lists, histories and differences", "敏感值：不在列表、历史记录和差异中显示"],
   makeSecret: ["Make it a secret. It stays one until it is deleted.", "设为敏感值。在删除之前无法取消。"],
   mayNotReveal: ["Revealing needs the rights r and u.", "显示此值需要 r 和 u 权限。"],

@@ -5,7 +5,6 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.server.authorization import ANY, Action, Kind, may, may_enter
 from nacos_core.server.call import Call
@@ -31,10 +30,6 @@ class NamespaceRights(msgspec.Struct, rename="camel"):
     value: Rights
     may_override: bool
     """The user may change it without a review if it is protected."""
-    needs_review: bool
-    """It is protected, and the user has no exempt role."""
-    exempt_groups: list[str]
-    """Groups that need no review all the same."""
 
 
 class Session(msgspec.Struct, rename="camel"):
@@ -76,17 +71,13 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
 
 
 def _describe(call: Call, id: str, name: str) -> NamespaceRights:
-    context, user = call.context, call.request.user
-    protection = context.state[Reviews].protections.get(id)
     return NamespaceRights(
         id,
         name,
         _rights(call, id, "config"),
         _rights(call, id, "naming"),
         _value_rights(call, id),
-        may_override=may(context, call.request, "o", "config", (id, ANY, ANY)),
-        needs_review=bool(protection and user and not context.state[Accounts].has_any_role(user, protection.roles)),
-        exempt_groups=protection.groups if protection else [],
+        may_override=may(call.context, call.request, "o", "config", (id, ANY, ANY)),
     )
 
 

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
     from nacos_core.server.writes import Request, Write
 
-_CONSOLE_APPLIES: Final = ("/v3/console/cs/apply", "/v3/console/change/rollout")
+_CONSOLE_APPLIES: Final = ("/console/cs/apply", "/console/change/rollout")
+"""The ends of their paths, which their forecasts have too."""
 
 
 def find_bases(write: Write) -> list[Base]:
