@@ -230,7 +230,7 @@ def test_note_of_a_reviewed_value_is_translated(guarded: NodeProcess, accounts: 
     page = open_view(f"review?id={id}", guarded)
     log_in(page, "nacos", ADMINISTRATOR_PASSWORD)
     page.get_by_role("button", name="切换到中文").click()
-    expect(page.locator(".review-facts dd").last).to_have_text(
+    expect(page.locator("dl.details dd").last).to_have_text(
         f"应用变更集 · 命名空间 {value['namespaceId']} 1 项变更: 新主机"
     )
 

@@ -98,9 +98,9 @@ def test_failed_forecast_is_not_taken_for_none(node: NodeProcess, open_view: Ope
     namespace = phrases.unique("unknown")
     publish(node, namespace, "a.yaml")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml")
-    page.route("**/change/forecast?*", lambda route: route.fulfill(status=503, body="busy"), times=1)
+    page.route("**/console/forecast/**", lambda route: route.fulfill(status=503, body="busy"), times=1)
     page.get_by_role("button", name="Delete").click()
-    expect(page.locator("dialog")).to_contain_text("The check failed: busy")
+    expect(page.locator("dialog")).to_contain_text("The node could not check this change: busy")
 
 
 def test_promotion_warns_of_a_later_formal_version(node: NodeProcess, open_view: OpenView) -> None:

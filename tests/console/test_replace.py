@@ -83,7 +83,7 @@ def test_protected_passwords_change_in_one_request_without_traces(
     page.get_by_label("Reason").fill("rotate")
     page.get_by_role("button", name="Request review").click()
     expect(page.locator(".review-change")).to_have_count(3)
-    expect(page.locator(".review-facts")).to_contain_text("Revision1")
+    expect(page.locator("dl.details")).to_contain_text("Revision1")
     assert traces("hunter") == []
 
     other = open_view(page.url.partition("/ui/")[2], guarded)

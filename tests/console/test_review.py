@@ -44,7 +44,7 @@ def test_protected_removal_becomes_a_request_that_another_user_approves(
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_text("It waits for the approval of a second person.")).to_be_visible()
     expect(page.locator(".review-change")).to_have_count(6)
-    expect(page.locator(".review-facts")).to_contain_text("Revision1")  # one write made the whole request
+    expect(page.locator("dl.details")).to_contain_text("Revision1")  # one write made the whole request
     expect(page.get_by_role("button", name="Approve")).to_have_count(0)
 
     first.get_by_role("link", name="Changes").click()
