@@ -19,7 +19,7 @@ export PYO3_PYTHON := $(CURDIR)/$(BIN)/python
 export PYTHONDONTWRITEBYTECODE :=
 export MATURIN_NO_MISSING_BUILD_BACKEND_WARNING := 1# the build backend calls maturin
 
-SOURCES := Cargo.toml Cargo.lock pyproject.toml $(shell find rust/core rust/python -name '*.rs' -o -name Cargo.toml)
+SOURCES := Cargo.toml Cargo.lock pyproject.toml $(shell find rust/core rust/load rust/python -name '*.rs' -o -name Cargo.toml)
 
 # The profile of the extension for tests and checks. `quick` compiles a change faster, and checks the core's assertions.
 PROFILE := release

@@ -551,6 +551,9 @@ class Template:
 def argon2id(password: bytes, salt: bytes, memory_kib: int, passes: int) -> bytes:
     """Return the digest of 32 bytes, with one lane. Other threads run meanwhile."""
 
+def generate_load(arguments: Sequence[str]) -> int:
+    """Run a command line of `nacos-load`, which prints to stdout, and return its exit code. Windows lacks it."""
+
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any
     text.

@@ -9,6 +9,7 @@ TOOLS: Final = {
     "access": "nacos_core.cli.accounts.access",
     "ai": "nacos_core.cli.ai.command",
     "backup": "nacos_core.cli.backup.command",
+    "bench": "nacos_core.cli.bench.command",
     "changes": "nacos_core.cli.changes.command",
     "cluster": "nacos_core.cli.cluster.command",
     "completion": "nacos_core.cli.completion",
@@ -36,7 +37,7 @@ TOOLS: Final = {
     "webhook": "nacos_core.cli.webhook",
 }
 """Modules of the commands that have their own arguments."""
-WITH_TRIO: Final = frozenset({"cluster", "dev", "migrate", "restore", "webhook"})
+WITH_TRIO: Final = frozenset({"bench", "cluster", "dev", "migrate", "restore", "webhook"})
 """The commands that import parts of a node. The others run on asyncio."""
 SECTIONS: Final = {
     "every day": {
@@ -74,6 +75,7 @@ SECTIONS: Final = {
         "webhook": "send events to other programs and to chats",
         "ai": "publish and list MCP servers, agents, prompts and skills",
         "doctor": "check why clients cannot use a server, and name the remedy",
+        "bench": "measure reads, writes, registrations and pushes",
         "tls": "create certificates for encrypted connections",
         "key": "create and rotate the keys that encrypt the stored data",
         "completion": "print the completion script for bash, zsh or fish",

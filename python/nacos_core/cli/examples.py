@@ -25,6 +25,8 @@ ai set skill pdf --scope public
 ai grant skill pdf ann r
 ai remove skill pdf --all
 backup monday.backup
+bench
+bench --server http://spare.example:8848 --json
 changes list --since 1h -n shop
 changes show change-812
 changes undo change-812 -m "the pool is too small"

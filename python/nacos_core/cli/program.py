@@ -19,7 +19,7 @@ Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment a
 of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
 generates a password and prints it."""
 _EPILOG_WITHOUT_CORE: Final = """\
-This installation has no Rust core. These commands need it: serve, dev, restore,
+This installation has no Rust core. These commands need it: serve, dev, bench, restore,
 cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
 
 

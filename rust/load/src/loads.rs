@@ -123,7 +123,7 @@ fn grpc_requests(options: &Options, place: Place) -> (&'static str, Template, Ex
     }
 }
 
-/// Write the data that the load reads, over one HTTP connection, and wait until reads return it.
+/// Write the data that the load reads, over one connection, and wait until reads return it.
 fn seed(options: &Options) -> Result<(), ConnectionError> {
     let host = &options.http.to_string();
     match options.operation.as_str() {
@@ -135,12 +135,34 @@ fn seed(options: &Options) -> Result<(), ConnectionError> {
             }
             Ok(())
         }
-        "http-config-get" | "http-config-listen" | "grpc-config-get" | "grpc-config-listen" => {
+        "grpc-config-get" | "grpc-config-listen" => seed_configs_over_grpc(options),
+        "http-config-get" | "http-config-listen" => {
             write(options, &make::http_config_seed(host), KEYS_COUNT, "true")?;
             wait_visible(options, &make::http_config_get(host), &Expect::Text(make::content(0)))
         }
         _ => Ok(()),
     }
+}
+
+/// Nacos 3.2 has no HTTP API of version 1.
+fn seed_configs_over_grpc(options: &Options) -> Result<(), ConnectionError> {
+    let mut connection = open_all(options.grpc, options.is_encrypted, 1)?.pop().ok_or(ConnectionError::Closed)?;
+    let mut call = |kind, json: &Template, number| {
+        connection.call(kind, &Template::new(&String::from_utf8_lossy(&rendered(json, number))))
+    };
+    for number in 0..KEYS_COUNT {
+        call("ConfigPublishRequest", &make::grpc_config_seed(), number)?;
+    }
+    let begin = Instant::now();
+    for number in 0..KEYS_COUNT {
+        while let Err(error) = call("ConfigQueryRequest", &make::grpc_config_get(), number) {
+            if !matches!(error, ConnectionError::Refused(_)) || begin.elapsed() > VISIBLE_TIMEOUT {
+                return Err(error);
+            }
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+    Ok(())
 }
 
 fn seed_services(options: &Options, instances: u64) -> Result<(), ConnectionError> {

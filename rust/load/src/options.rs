@@ -1,5 +1,6 @@
 //! The command line.
 
+use crate::caller::{CALLER, Caller};
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
 
@@ -39,6 +40,12 @@ site:  thousands of clients on a server or a cluster; `nacos-load site --help` l
   --watch HOST:PORT        the gRPC port where grpc-push-across subscribes
   --beats N                addresses of a fleet with heartbeats over HTTP (0)
   --name N                 number that distinguishes the services of several fleets (0)
+
+These variables are for a server that others use too:
+  NACOS_LOAD_NAMESPACE     for grpc-config-get, grpc-config-publish, grpc-register, grpc-config-push and grpc-push
+  NACOS_LOAD_TOKEN         access token of gRPC requests
+  NACOS_LOAD_CERTIFICATE   accept only this certificate: its DER in lower-case hex
+  NACOS_LOAD_TLS_NAME      the name of the server in the handshake
 
 Prints one line of JSON. The exit code is 0 only if there were no errors.";
 
@@ -138,6 +145,9 @@ impl Options {
             }
         }
         options.operation = operation.ok_or(OptionsError::Operation)?;
+        if !CALLER.namespace.is_empty() && !Caller::OPERATIONS.contains(&options.operation.as_str()) {
+            return Err(OptionsError::Conflict(format!("{} runs only in the namespace public", options.operation)));
+        }
         options.http = http.ok_or(OptionsError::Server)?;
         let default_grpc = SocketAddr::new(options.http.ip(), options.http.port().wrapping_add(1000));
         options.grpc = grpc.unwrap_or(default_grpc);

@@ -1,5 +1,6 @@
 //! The message in every Nacos gRPC call: `Payload { metadata = 2 { type = 3 }, body = 3 { value = 2 } }`.
 
+use crate::caller::CALLER;
 use crate::template::Template;
 
 /// The reason why bytes are not a valid `Payload`.
@@ -105,6 +106,12 @@ impl<'a> Fields<'a> {
 pub fn grpc_message(kind: &str, json: &Template) -> Template {
     let mut metadata = Vec::new();
     field(3, kind.as_bytes(), &mut metadata);
+    if !CALLER.token.is_empty() {
+        let mut header = Vec::new();
+        field(1, b"accessToken", &mut header);
+        field(2, CALLER.token.as_bytes(), &mut header);
+        field(7, &header, &mut metadata);
+    }
     field(8, b"127.0.0.1", &mut metadata);
     let mut any_head = Vec::new();
     tag(2, json.len(), &mut any_head);

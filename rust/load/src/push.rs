@@ -4,6 +4,7 @@
 //! The next change is made only after all subscribers have received the previous one, because servers merge changes
 //! that follow each other closely.
 
+use crate::caller::CALLER;
 use crate::connection::{Answer, Connection, ConnectionError, SCRATCH_BYTES};
 use crate::grpc_connection::{GrpcConnection, Push, open_all};
 use crate::ledger::Ledger;
@@ -67,7 +68,7 @@ impl Watch for WatchService {
             return Ok(());
         }
         let json = [
-            r#"{"headers":{},"namespace":"public","serviceName":""#,
+            &format!(r#"{{"headers":{{}},{},"serviceName":""#, CALLER.namespace_field()),
             WATCHED_SERVICE,
             r#"","groupName":"DEFAULT_GROUP","subscribe":true,"clusters":"","module":"naming"}"#,
         ];
@@ -77,7 +78,7 @@ impl Watch for WatchService {
 
     fn change(&self, round: u64) -> (&'static str, Template) {
         let json = [
-            r#"{"headers":{},"namespace":"public","serviceName":""#,
+            &format!(r#"{{"headers":{{}},{},"serviceName":""#, CALLER.namespace_field()),
             WATCHED_SERVICE,
             r#"","groupName":"DEFAULT_GROUP","type":"registerInstance","instance":{"ip":"10.3.0.1","port":"#,
             &self.port(round).to_string(),
@@ -104,7 +105,7 @@ struct WatchConfig {
 
 impl Watch for WatchConfig {
     fn subscribe(&mut self, connection: &mut GrpcConnection, round: u64) -> Result<(), ConnectionError> {
-        let key = format!(r#""dataId":"{WATCHED_CONFIG}","group":"DEFAULT_GROUP","tenant":"""#);
+        let key = format!(r#""dataId":"{WATCHED_CONFIG}","group":"DEFAULT_GROUP",{}"#, CALLER.tenant_field());
         if self.round != round {
             let query = Template::new(&format!(r#"{{"headers":{{}},{key},"module":"config"}}"#));
             // In the first round the configuration may not exist yet. Then its md5 is empty.

@@ -1,5 +1,6 @@
 //! The requests of the loads, in the form that real clients use: 1.x over HTTP, 2.x over gRPC.
 
+use crate::caller::CALLER;
 use crate::template::{Cycle, Template};
 
 /// Number of services and configurations that reads use in turn.
@@ -220,7 +221,7 @@ pub fn grpc_query(instances: u64) -> Template {
 /// names.
 pub fn grpc_register(place: Place, kind: &str, services: u64) -> Template {
     let service = Template::new(&format!("load-{kind}-")).cycle(5, place.shared(services));
-    Template::new(r#"{"headers":{},"namespace":"public","serviceName":""#)
+    Template::new(&format!(r#"{{"headers":{{}},{},"serviceName":""#, CALLER.namespace_field()))
         .then(&service)
         .text(r#"","groupName":"DEFAULT_GROUP","type":"registerInstance","instance":{"ip":""#)
         .text(&place.ip())
@@ -244,7 +245,12 @@ pub fn grpc_subscribe() -> Template {
 pub fn grpc_config_get() -> Template {
     Template::new(r#"{"headers":{},"dataId":""#)
         .then(&read_config())
-        .text(r#"","group":"DEFAULT_GROUP","tenant":"","module":"config"}"#)
+        .text(&format!(r#"","group":"DEFAULT_GROUP",{},"module":"config"}}"#, CALLER.tenant_field()))
+}
+
+/// Return the JSON that publishes a configuration that reads use.
+pub fn grpc_config_seed() -> Template {
+    grpc_publish(&read_config())
 }
 
 /// Return the JSON that publishes a configuration with new content.
@@ -260,7 +266,7 @@ pub fn etcd_put(place: Place) -> Template {
 fn grpc_publish(key: &Template) -> Template {
     Template::new(r#"{"headers":{},"dataId":""#)
         .then(key)
-        .text(r#"","group":"DEFAULT_GROUP","tenant":"","content":""#)
+        .text(&format!(r#"","group":"DEFAULT_GROUP",{},"content":""#, CALLER.tenant_field()))
         .then(&content_template("\\n", "="))
         .text(r#"","additionMap":{"type":"properties"},"module":"config"}"#)
 }

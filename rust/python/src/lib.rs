@@ -15,6 +15,8 @@ mod frozen;
 mod grays;
 mod history;
 mod hub;
+#[cfg(unix)]
+mod load;
 mod log;
 mod metrics;
 mod naming;
@@ -71,6 +73,9 @@ mod _core {
 
     #[pymodule_export]
     use super::access::{Asker, check_grant};
+    #[cfg(unix)]
+    #[pymodule_export]
+    use super::load::generate_load;
     #[pymodule_export]
     use super::metrics::duration_bounds;
     #[pymodule_export]

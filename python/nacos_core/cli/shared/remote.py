@@ -97,7 +97,7 @@ class ServerOptions(NamedTuple):
         """Refuse a write for which a variable would replace the namespace of ``--context``."""
         from nacos_core.client import contexts
 
-        if named is None and self.context and _is_typed("context"):
+        if named is None and self.context and is_typed("context"):
             contexts.check_namespace(self.context)
 
     def build_target(self, namespace: str | None = None, group: str | None = None) -> Target:
@@ -108,12 +108,12 @@ class ServerOptions(NamedTuple):
         url = _LOGIN_IN_URL.sub(r"\1", self.server)
         if self.context:  # also the current one, because another may be current when the command is pasted
             options["--context"] = self.context.name
-        if _is_typed("server") or (not self.context and contexts.find_chosen()):
+        if is_typed("server") or (not self.context and contexts.find_chosen()):
             options["--server"] = url
         elif not self.context and url != find_own_node({}).url:
             inherited["--server"] = url
         for name in ("ca_file", "cert_file", "key_file"):
-            if _is_typed(name) and (file := getattr(self, name)):
+            if is_typed(name) and (file := getattr(self, name)):
                 options[f"--{name.replace('_', '-')}"] = file
 
         chosen = self.choose_namespace(namespace)
@@ -167,7 +167,7 @@ class ServerOptions(NamedTuple):
         return nacos_core.BlockingClient(self.plan_client(session, namespace, cache, labels))
 
 
-def _is_typed(name: str) -> bool:
+def is_typed(name: str) -> bool:
     """Return whether an option of the running command stands in its command line."""
     running = click.get_current_context(silent=True)
     return running is not None and running.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
@@ -175,9 +175,9 @@ def _is_typed(name: str) -> bool:
 
 def _check_empty_scope(server: ServerOptions, options: Mapping[str, Any]) -> None:
     """Notice a variable that a script has not set. An empty group means all, and an empty namespace ``public``."""
-    if options.get("prune") and options.get("group") == "" and _is_typed("group"):
+    if options.get("prune") and options.get("group") == "" and is_typed("group"):
         raise nacos_core.SettingsError("--group is empty, so --prune would cover all groups: name one, or omit it")
-    if options.get("namespace") == "" and _is_typed("namespace"):
+    if options.get("namespace") == "" and is_typed("namespace"):
         usual = server.choose_namespace(None)
         if usual != DEFAULT_NAMESPACE:
             raise nacos_core.SettingsError(f"--namespace is empty: name {DEFAULT_NAMESPACE}, or omit it for {usual}")
@@ -222,8 +222,8 @@ def _choose_context(server: str | None, name: str | None, *, may_write: bool) ->
         if server is None or found.owns(server):
             return server or found.server, found
         if name:
-            source = "--server" if _is_typed("server") else "NACOS_CORE_SERVER"
-            is_overridden = _is_typed("server") and not _is_typed("context")  # an option wins over a variable
+            source = "--server" if is_typed("server") else "NACOS_CORE_SERVER"
+            is_overridden = is_typed("server") and not is_typed("context")  # an option wins over a variable
             if may_write and not is_overridden:
                 raise nacos_core.SettingsError(contexts.explain_conflict(found, source, server))
             warn(f"ignoring the context {name}, because {source} names another server")

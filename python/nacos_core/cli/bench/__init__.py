@@ -1,0 +1,1 @@
+"""``nacos-core bench``."""
