@@ -203,5 +203,5 @@ def test_switch_without_types_keeps_its_spelling(node: NodeProcess, open_view: O
 def test_console_knows_the_formats_and_warnings_of_the_node() -> None:
     (formats,) = re.findall(r"const KEYED = (.*);", FILES[SOURCES / "api" / "formats.ts"])
     assert set(re.findall(r"\w+", formats)) == set(KEYED_FORMATS)
-    codes = re.findall(r'^  "([\w-]+)": ', FILES[SOURCES / "views" / "keys" / "warnings.ts"], re.MULTILINE)
-    assert set(codes) == set(get_args(WarningCode))
+    codes = re.findall(r'^  "([\w-]+)": ', FILES[SOURCES / "views" / "keys" / "texts.ts"], re.MULTILINE)
+    assert {*codes, "meeting", "other"} == set(get_args(WarningCode))  # those two keep the text of the node

@@ -76,7 +76,7 @@ def test_publication_is_scheduled_without_a_second_person(
     expect(page.get_by_role("button", name="Schedule")).to_be_disabled()
     page.get_by_label("Apply at").fill(f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M}")
     page.get_by_role("button", name="Schedule").click()
-    expect(page.get_by_text("Scheduled", exact=True)).to_be_visible()
+    expect(page.get_by_text("Scheduled · ")).to_be_visible()
     expect(page.get_by_role("heading", level=1)).to_contain_text(CHANGE_ID)
     assert admin.content(namespaceId=namespace) == "port: 1\n"
     page.goto(f"http://{guarded.address}/nacos/ui/{editor}")

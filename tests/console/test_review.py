@@ -106,11 +106,11 @@ def test_editor_saves_a_draft_that_is_renewed_and_submitted(
         "port: 1\n", desc="only an attribute", namespaceId=namespace, review="override", changeMessage="outage"
     )
     page.reload()
-    expect(page.get_by_text("Must be renewed")).to_be_visible()
+    expect(page.get_by_text("Draft · outdated")).to_be_visible()
     page.get_by_role("button", name="Renew").click()
-    expect(page.get_by_text("Must be renewed")).to_be_hidden()
+    expect(page.get_by_text("Draft · outdated")).to_be_hidden()
     page.get_by_role("button", name="Request review").click()
-    expect(page.get_by_text("Open", exact=True)).to_be_visible()
+    expect(page.get_by_text("Waits for review", exact=True)).to_be_visible()
 
 
 def test_protected_registry_turns_a_change_of_a_prompt_into_a_request(

@@ -10,7 +10,7 @@ import { ActionButton } from "../../components/buttons";
 import { toApiError } from "../../components/data";
 import { Dialog, showDialog, toast, toastError } from "../../components/dialog";
 import { TextField } from "../../components/fields";
-import { mayOverride } from "../../session";
+import { mayOverride, refreshSession } from "../../session";
 import { ForecastNotice, listDoubts, loadForecast, useForecast } from "../meetings/forecast";
 import { useTiming } from "./plan";
 import { t } from "./texts";
@@ -128,8 +128,10 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
   }, [isRisky]);
 
   useEffect(() => {
-    // The node has asked for a review, which needs a reason. A user who is typing is left alone.
-    if (guarded !== undefined && document.activeElement?.matches("body, button")) buttons.current?.parentElement?.querySelector("input")?.focus();
+    if (guarded === undefined) return;
+    refreshSession().catch(() => undefined); // for the right to override, which the node checks in any case
+    // A review needs a reason. A user who is typing is left alone.
+    if (document.activeElement?.matches("body, button")) buttons.current?.parentElement?.querySelector("input")?.focus();
   }, [guarded]);
 
   const needsReason = guarded !== undefined || isLater;
