@@ -1,6 +1,6 @@
 """Endpoints for the targets of webhooks. Nacos has none."""
 
-from typing import Final
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 from msgspec.structs import replace
@@ -26,6 +26,7 @@ from nacos_core.server.responses import NOT_FOUND
 from nacos_core.system.outbound import NotReached, resolve
 
 _PATH: Final = "/nacos/v3/admin/core/webhook"
+_CHANGED: Final[Any] = bool | AddedWebhook
 
 
 @endpoint(GET(f"{_PATH}/list"), access="reader", response=list[ListedWebhook])
@@ -85,7 +86,7 @@ class ChangedWebhook(DescribedWebhook):
     replaces_secret: bool = flag("newSecret", "Replace the signing secret, and return the new one instead of true.")
 
 
-@endpoint(PUT(_PATH), access="administrator", response=bool | AddedWebhook, statuses=(404,), has_forecast=True)
+@endpoint(PUT(_PATH), access="administrator", response=_CHANGED, statuses=(404,), has_forecast=True)
 async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebhook:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
