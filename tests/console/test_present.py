@@ -237,3 +237,21 @@ def test_instance_that_became_the_last_during_its_dialog_stays_online(node, open
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("No other instance of orders is serving.")).to_be_visible()
     assert {each["weight"] for each in user.do("GET", "/nacos/v3/admin/ns/instance/list", **key)} == {1}
+
+
+@pytest.mark.parametrize(
+    ("path", "button", "fields", "sentence"),
+    [
+        ("namespaces", "New namespace", {"Name": "a", "ID": "a b"}, r"is too long, or has characters|An id has up to"),
+        ("namespaces", "New namespace", {"Name": "a", "ID": "public"}, "This name is taken already."),
+        ("webhooks", "New webhook", {"Name": "a", "URL": "hooks"}, "A URL begins with http"),
+        ("webhooks", "New webhook", {"Name": "a", "URL": "http://127.0.0.1/"}, "outside the networks that"),
+    ],
+)
+def test_mistake_in_a_form_gets_a_plain_sentence(open_view, path, button, fields, sentence) -> None:
+    page = open_view(path)
+    page.get_by_role("button", name=button).click()
+    for label, text in fields.items():
+        page.get_by_role("dialog").get_by_label(label, exact=True).fill(text)
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(re.compile(sentence))

@@ -50,8 +50,13 @@ def test_role_is_created_given_to_a_token_and_deleted(guarded, accounts, open_as
     expect(card.get_by_role("definition")).to_have_text(role)
     assert accessibility_errors(page) == []
 
-    card.get_by_role("button", name="Delete role").click()
+    with page.expect_response("**/forecast/auth/role?*"):
+        card.get_by_role("button", name="Delete role").click()
     expect(page.get_by_role("dialog")).to_contain_text(f"Who has it now: token {role}")
+    accounts.do("POST", "token", name=f"{role}-new", role=role, expires=str(int(time.time() + 3600) * 1000))
+    press(page, "Delete role")
+    expect(page.get_by_role("dialog")).to_contain_text(f"token {role}-new")
+    assert role in permissions(guarded, accounts)
     press(page, "Delete role")
     expect(card).to_have_count(0)
     assert role not in permissions(guarded, accounts)

@@ -5,6 +5,7 @@ from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.common.optional_core import find_key_error
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
 
 NAMESPACE_NAME_CHARACTERS_MAX: Final = 256
@@ -62,8 +63,16 @@ def check_id(namespace: str) -> None:
     from nacos_core._core import NAMESPACE_CHARACTERS_MAX  # only the core finds errors
 
     if find_key_error(namespace[:NAMESPACE_CHARACTERS_MAX], "", ""):
-        raise NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern")
-    raise NamespaceRefused(f"too long namespaceId, over {NAMESPACE_CHARACTERS_MAX}")
+        raise with_reason(
+            NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern"),
+            "id-unfit",
+            count=NAMESPACE_CHARACTERS_MAX,
+        )
+    raise with_reason(
+        NamespaceRefused(f"too long namespaceId, over {NAMESPACE_CHARACTERS_MAX}"),
+        "id-unfit",
+        count=NAMESPACE_CHARACTERS_MAX,
+    )
 
 
 def check_texts(name: str, description: str | None) -> None:
@@ -71,12 +80,22 @@ def check_texts(name: str, description: str | None) -> None:
     if not _is_name(name):
         raise NamespaceRefused(f"namespaceName [{name}] contains illegal char")
     if len(name) > NAMESPACE_NAME_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceName, over {NAMESPACE_NAME_CHARACTERS_MAX}")
+        raise with_reason(
+            NamespaceRefused(f"too long namespaceName, over {NAMESPACE_NAME_CHARACTERS_MAX}"),
+            "too-long",
+            count=NAMESPACE_NAME_CHARACTERS_MAX,
+        )
     if description is not None and len(description) > NAMESPACE_DESCRIPTION_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceDesc, over {NAMESPACE_DESCRIPTION_CHARACTERS_MAX}")
+        raise with_reason(
+            NamespaceRefused(f"too long namespaceDesc, over {NAMESPACE_DESCRIPTION_CHARACTERS_MAX}"),
+            "too-long",
+            count=NAMESPACE_DESCRIPTION_CHARACTERS_MAX,
+        )
 
 
 def check_not_default(namespace: str) -> None:
     """Raise ``NamespaceRefused`` for the default namespace, which cannot be changed."""
     if namespace == DEFAULT_NAMESPACE:
-        raise NamespaceRefused(f"namespaceId [{namespace}] is default namespace id and can not be changed.")
+        raise with_reason(
+            NamespaceRefused(f"namespaceId [{namespace}] is default namespace id and can not be changed."), "name-taken"
+        )

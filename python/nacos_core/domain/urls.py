@@ -4,6 +4,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import InvalidParameter
 
 URL_CHARACTERS_MAX: Final = 2048
@@ -19,7 +20,10 @@ def check_url(url: str) -> None:
     except ValueError:
         is_valid = False
     if not is_valid or not re.fullmatch(r"[!-\[\]-~]+", url):
-        raise InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces")
+        raise with_reason(
+            InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces"),
+            "url-unfit",
+        )
 
 
 def show_url(url: str) -> str:

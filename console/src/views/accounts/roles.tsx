@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { href, queryValue, setQuery } from "../../address";
-import { type Write, write } from "../../api/writes";
+import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Show } from "../../components/data";
 import { toastError } from "../../components/dialog";
@@ -11,7 +11,7 @@ import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { IconButton } from "../../components/icon_button";
 import { isAdministrator } from "../../session";
-import { confirmWrite, writeAtOnce } from "../publish/dialog";
+import { WriteDialog, writeAtOnce } from "../publish/dialog";
 import { Grant, holdersOf } from "./dialogs";
 import { ADMIN, describe, PERMISSION, READ_ALL, ROLE, type Role, rightsOf, summarize, useAccounts } from "./permissions";
 import { t } from "./texts";
@@ -50,12 +50,13 @@ export default function RolesView() {
 /** On the page of `user`, the role can be taken from that user. Elsewhere it can be deleted. */
 export function RoleCard({ of, user, reload }: { of: Role; user?: string; reload: () => void }) {
   const { role, permissions, users, tokens, groups, networks } = of;
-  const [isGranting, setIsGranting] = useState(false);
+  const [dialog, setDialog] = useState<"grant" | "remove" | "take">();
   const isBuiltIn = role === ADMIN || role === READ_ALL;
-  const ask = (title: string, action: string, chosen: Write, text: string) => () =>
-    confirmWrite({ title, action, write: chosen, children: text, isDangerous: true }).then(reload);
-  const remove = ask(t("removeUserTitle", { name: role }), t("removeRole"), write.delete(ROLE, { role }), t("removeRoleText", { users: holdersOf(of).join(", ") || "–" }));
-  const takeBack = user && ask(t("takeRoleTitle", { role, name: user }), t("takeRole"), write.delete(ROLE, { role, username: user }), rightsOf(of));
+  const close = () => {
+    setDialog(undefined);
+    reload();
+  };
+  const closing = { isDangerous: true, onOutdated: reload, onClose: close, onDone: close };
   const links = (names: readonly string[], to: (name: string) => string) =>
     names.length > 0 && names.map((name, index) => [index > 0 && ", ", <a href={to(name)}>{name}</a>]);
   return (
@@ -64,9 +65,9 @@ export function RoleCard({ of, user, reload }: { of: Role; user?: string; reload
         <h2>{user ? <a href={href("roles", { name: role })}>{role}</a> : role}</h2>
         {isBuiltIn && <span class="tag">{t("builtIn")}</span>}
         <span class="space" />
-        {isAdministrator() && !isBuiltIn && <ActionButton text={t("grant")} icon="add" onClick={() => setIsGranting(true)} />}
-        {isAdministrator() && !isBuiltIn && !user && <ActionButton text={t("removeRole")} onClick={remove} />}
-        {isAdministrator() && takeBack && user !== FIRST_USER && <ActionButton text={t("takeRole")} onClick={takeBack} />}
+        {isAdministrator() && !isBuiltIn && <ActionButton text={t("grant")} icon="add" onClick={() => setDialog("grant")} />}
+        {isAdministrator() && !isBuiltIn && !user && <ActionButton text={t("removeRole")} onClick={() => setDialog("remove")} />}
+        {isAdministrator() && user && user !== FIRST_USER && <ActionButton text={t("takeRole")} onClick={() => setDialog("take")} />}
       </header>
       <Facts
         lines={[
@@ -90,7 +91,17 @@ export function RoleCard({ of, user, reload }: { of: Role; user?: string; reload
           );
         })}
       </ul>
-      {isGranting && <Grant of={of} reload={reload} onClose={() => setIsGranting(false)} onDone={() => (setIsGranting(false), reload())} />}
+      {dialog === "grant" && <Grant of={of} reload={reload} onClose={close} onDone={close} />}
+      {dialog === "remove" && (
+        <WriteDialog {...closing} title={t("removeUserTitle", { name: role })} action={t("removeRole")} write={write.delete(ROLE, { role })}>
+          <p>{t("removeRoleText", { users: holdersOf(of).join(", ") || "–" })}</p>
+        </WriteDialog>
+      )}
+      {dialog === "take" && user && (
+        <WriteDialog {...closing} title={t("takeRoleTitle", { role, name: user })} action={t("takeRole")} write={write.delete(ROLE, { role, username: user })}>
+          <p>{rightsOf(of)}</p>
+        </WriteDialog>
+      )}
     </section>
   );
 }

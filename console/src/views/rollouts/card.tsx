@@ -37,7 +37,7 @@ function Returned({ count, lackingCount, lacking, silentMemberCount }: NonNullab
   return (
     <p class="rollout-line">
       <strong>{count ? t("returned", { returned: count - lackingCount, count }) : t("noListener")}</strong>
-      {lackingCount > 0 && <span class="tag warn">{t("lacking", { addresses })}</span>}
+      {lackingCount > 0 && <span class="notice">{t("lacking", { addresses })}</span>}
       {silentMemberCount > 0 && <span class="tag warn">{t("silentCount", { count: silentMemberCount })}</span>}
     </p>
   );

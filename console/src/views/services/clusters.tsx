@@ -15,7 +15,7 @@ import type { ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
-import type { Instance, ServiceKey } from "./types";
+import { type Instance, isWithin, PORT_MAX, type ServiceKey } from "./types";
 
 const CHECK_TYPES = ["NONE", "TCP", "HTTP", "MYSQL"] as const;
 
@@ -136,7 +136,7 @@ function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
       title={cluster.clusterName}
       namespace={serviceKey.namespaceId}
       write={write.put("/nacos/v3/console/ns/service/cluster", { ...serviceKey, ...form, metadata: metadataJson(metadata) })}
-      isDisabled={!metadataJson(metadata)}
+      isDisabled={!metadataJson(metadata) || !isWithin(port, PORT_MAX)}
       onClose={onClose}
       onDone={() => (toast(t("saved", { name: cluster.clusterName })), reload(), onClose())}
     >
@@ -182,7 +182,7 @@ function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
             <div class="whole">
               <Checkbox label={t("usesInstancePort")} isChecked={usesInstancePort} onChange={setUsesInstancePort} />
             </div>
-            {!usesInstancePort && <TextField label={t("port")} type="number" value={port} onInput={setPort} />}
+            {!usesInstancePort && <TextField label={t("port")} help={t("portHelp")} type="number" value={port} onInput={setPort} />}
           </>
         )}
         <MetadataField value={metadata} onInput={setMetadata} />

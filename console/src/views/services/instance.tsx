@@ -11,7 +11,7 @@ import { WriteDialog } from "../publish/dialog";
 import { removeInstances } from "./changes";
 import { MetadataField, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
-import { addressOf, type Instance, isRemovable, nameOf, type ServiceKey } from "./types";
+import { addressOf, type Instance, isRemovable, isWithin, nameOf, type ServiceKey, WEIGHT_MAX } from "./types";
 import { Reasons } from "./reasons";
 
 interface Props {
@@ -41,7 +41,6 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
   const [isEnabled, setIsEnabled] = useState(instance.enabled);
   const [metadata, setMetadata] = useState(metadataText(instance.metadata));
   const mayWrite = may("w", "naming");
-  const hasWeight = weight.trim() !== ""; // an empty field would count as 0
 
   // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
   const change = {
@@ -49,7 +48,7 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
     ...(isEnabled !== opened.enabled && { enabled: isEnabled }),
     ...(metadata !== metadataText(opened.metadata) && { metadata: metadataJson(metadata) }),
   };
-  const isComplete = hasWeight && metadataJson(metadata) && Object.keys(change).length > 0;
+  const isComplete = isWithin(weight, WEIGHT_MAX) && metadataJson(metadata) && Object.keys(change).length > 0;
   const finish = () => {
     reload();
     onClose();

@@ -7,7 +7,7 @@ import { TextField } from "../../components/fields";
 import { WriteDialog } from "../publish/dialog";
 import { MetadataField, metadataJson } from "./metadata";
 import { t } from "./texts";
-import { type ServiceKey, STAYS } from "./types";
+import { isWithin, PORT_MAX, type ServiceKey, STAYS, WEIGHT_MAX } from "./types";
 
 interface Props {
   serviceKey: ServiceKey;
@@ -26,21 +26,22 @@ export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Prop
 
   const form = { ip: ip.trim(), port: Number(port), clusterName, weight: Number(weight), ephemeral: isEphemeral };
   const json = metadataJson(metadata, isEphemeral ? STAYS : {});
+  const isComplete = form.ip && json && isWithin(port, PORT_MAX) && Number.isInteger(form.port) && isWithin(weight, WEIGHT_MAX);
   return (
     <WriteDialog
       title={t("register")}
       namespace={serviceKey.namespaceId}
       action={t("register")}
-      write={form.ip && port && weight && json ? write.post("/nacos/v3/admin/ns/instance", { ...serviceKey, ...form, metadata: json }) : undefined}
+      write={isComplete ? write.post("/nacos/v3/admin/ns/instance", { ...serviceKey, ...form, metadata: json }) : undefined}
       onClose={onClose}
       onDone={() => (toast(t("saved", { name: `${form.ip}:${form.port}` })), onSaved(), onClose())}
     >
       <p class="muted">{t("registerHelp")}</p>
       <div class="form">
         <TextField label={t("ip")} value={ip} onInput={setIp} placeholder="10.0.0.7" isRequired hasFocus />
-        <TextField label={t("port")} type="number" value={port} onInput={setPort} placeholder="8080" isRequired />
+        <TextField label={t("port")} help={t("portHelp")} type="number" value={port} onInput={setPort} placeholder="8080" isRequired />
         <TextField label={t("cluster")} value={clusterName} onInput={setClusterName} />
-        <TextField label={t("weight")} type="number" value={weight} onInput={setWeight} />
+        <TextField label={t("weight")} help={t("weightHelp")} type="number" value={weight} onInput={setWeight} />
         <MetadataField value={metadata} onInput={setMetadata} />
       </div>
     </WriteDialog>

@@ -95,6 +95,7 @@ export const t = textsOf({
   path: ["Path", "路径"],
   persistent: ["Persistent", "持久化"],
   port: ["Port", "端口"],
+  portHelp: ["0 to 65535", "0 至 65535"],
   protected: ["Protected", "保护中"],
   protectedHelp: [
     "So few instances are healthy that clients get the unhealthy ones as well",

@@ -47,6 +47,14 @@ export function isRemovable(instance: Instance): boolean {
   return !instance.ephemeral || Boolean(instance.unreachable) || instance.metadata["enableClientBeat"] === "true";
 }
 
+/** Return whether a field has a number from 0 to `max`. An empty one would count as 0. */
+export function isWithin(text: string, max: number): boolean {
+  return text.trim() !== "" && Number(text) >= 0 && Number(text) <= max;
+}
+
+export const WEIGHT_MAX = 10_000;
+export const PORT_MAX = 65_535;
+
 export function addressOf({ ip, port }: { ip: string; port: number }): string {
   return ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
 }

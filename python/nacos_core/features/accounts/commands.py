@@ -396,6 +396,7 @@ class RemoveToken(Command, frozen=True, tag="token.remove"):
 def _digest_of_role(accounts: Accounts, role: str) -> str | None:
     users = [user for name, user in accounts.bindings() if name == role]
     permissions = [each for each in accounts.permissions() if each.role == role]
+    users += [each.user for each in accounts.tokens if each.role == role]
     return md5(msgspec.json.encode((users, permissions))) if users or permissions else None
 
 

@@ -148,5 +148,5 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
     try:
         await resolve(find_allowed(call.context), urlsplit(target.url).hostname or "")
     except NotReached as error:
-        raise InvalidParameter(str(error)) from None
+        raise with_reason(InvalidParameter(str(error)), "not-reached") from None
     return target

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.features.naming.api.parameters import (
     DELETE_FAILURE,
     SELECTOR,
@@ -132,7 +133,10 @@ class NewService(Parameters):
 def create_service(call: Call, asked: NewService) -> Deferred:
     """Create a service without instances."""
     if find_service(call, asked.service) is not None:
-        raise RequestError(400, SERVICE_EXISTS, f"specified service {grouped(asked.service)} already exists!")
+        raise with_reason(
+            RequestError(400, SERVICE_EXISTS, f"specified service {grouped(asked.service)} already exists!"),
+            "name-taken",
+        )
     change = CreateService(
         asked.ephemeral, _cap(asked.protect_threshold or 0.0), asked.metadata or {}, asked.selector or _NO_SELECTOR
     )
