@@ -35,8 +35,8 @@ def test_rollout_is_started_paused_and_taken_back(node: NodeProcess, open_view: 
         page.get_by_text("Outside checks").click()
         page.get_by_label("Health path of the instances").fill("/health")
         assert accessibility_errors(page) == []
-        page.get_by_role("button", name="Start rollout").click()
         expect(page.get_by_text("--health-check-networks lists no network")).to_be_visible()
+        expect(page.get_by_role("button", name="Start rollout")).to_be_disabled()
         page.get_by_label("Health path of the instances").fill("")
         page.get_by_role("button", name="Start rollout").click()
         card = page.get_by_role("article", name=re.compile(name))

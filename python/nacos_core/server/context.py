@@ -131,6 +131,8 @@ class Context(msgspec.Struct, kw_only=True):
     """The objects that features keep for their handlers, by class."""
     withholders: dict[str, Callable[[Request, Key], bool]] = {}
     """By group: tells whether the past of a configuration is hidden from a user who has the permission for it."""
+    release_steps: dict[str, Callable[[Key], int | None]] = {}
+    """By the name of a gray release: returns the percentage of the step that has made it."""
     refusal_watchers: list[Callable[[HttpRequest], None]] = []
     """Each gets the requests that lack a login or a right."""
     actions_count: int = 0

@@ -6,6 +6,8 @@ from typing import Final
 
 import trio
 
+from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.rollouts import api, commands
 from nacos_core.features.changes.rollouts.notes import Notes
 from nacos_core.features.changes.rollouts.state import Rollouts
@@ -18,7 +20,12 @@ from nacos_core.server.push.long_poll import WaitingRequest
 from nacos_core.server.writes import Step, Write
 
 
+def _find_step(rollouts: Rollouts, key: Key) -> int | None:
+    return None if (rollout := rollouts.find_active(key)) is None else rollout.percent
+
+
 def _open(host: Host) -> None:
+    host.context.release_steps[RELEASE] = partial(_find_step, host.state[Rollouts])
     host.keep(Notes(host.state[Rollouts]))
     host.context.cluster_query.answer(forecast.TOPIC, partial(forecast.answer_member, host.context))
 

@@ -3,8 +3,6 @@
 from nacos_core._core import GrayView
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.rules import check_key
-from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import ViewedConfig, may_read, show
 from nacos_core.features.config.releases import find_formal_change
@@ -53,7 +51,7 @@ async def list_all_gray_releases(call: Call, asked: FindGrayReleases) -> list[Gr
 
 def _describe(call: Call, key: Key, release: GrayView) -> GrayRelease:
     config = release.config
-    rollout = call.context.state[Rollouts].find_active(key) if release.name == RELEASE else None
+    find_step = call.context.release_steps.get(release.name)
     return GrayRelease(
         *key,
         name=release.name,
@@ -63,5 +61,5 @@ def _describe(call: Call, key: Key, release: GrayView) -> GrayRelease:
         md5=config.md5 if may_read(call, key) else "",
         time=config.last_modified_ms,
         user=config.source_user,
-        step_percent=None if rollout is None else rollout.percent,
+        step_percent=None if find_step is None else find_step(key),
     )
