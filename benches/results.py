@@ -19,7 +19,7 @@ from results_sections import SECTIONS, Programs, Tables
 
 PAGE = Path("benches/RESULTS.md")
 CHART = Path("docs/site.svg")
-PREVIOUS_RELEASE = "7cd6ee56"
+PREVIOUS_RELEASE = "1f5a7187"
 
 
 def main() -> int:

@@ -14,9 +14,11 @@ import cluster_report
 import commands
 import compare
 import deployed
+import mixed
 import site_report
 import site_runs
 import two_sites
+import waits
 from compare_report import LoadRow, amount, median, push_table, rate, table
 from compare_servers import rnacos, this_server
 from site_report import number
@@ -162,6 +164,14 @@ def measure_commands(_programs: Programs, _folder: Path) -> Tables:
     return {"commands": commands.measure_table(rounds_count=11)}
 
 
+def measure_waits(_programs: Programs, _folder: Path) -> Tables:
+    return {"waits": waits.measure_table()}
+
+
+def measure_mixed(programs: Programs, folder: Path) -> Tables:
+    return {"mixed": mixed.measure_table(programs.generator, folder)}
+
+
 def run_with_clients(script: str, *arguments: str) -> str:
     """Return the output of a benchmark that uses the client programs of the tests."""
     command, environment = [sys.executable, script, *arguments], os.environ | {"PYTHONPATH": "tests:tests/sdk"}
@@ -197,6 +207,7 @@ SECTIONS: dict[str, Callable[[Programs, Path], Tables]] = {
     "deployed": measure_deployed,
     "client": measure_client,
     "commands": measure_commands,
+    "waits": measure_waits,
     "logins": measure_logins,
     "delivery": measure_delivery,
     "two sites": measure_two_sites,
@@ -206,4 +217,5 @@ SECTIONS: dict[str, Callable[[Programs, Path], Tables]] = {
     "site": measure_site,
     "capacity": measure_capacity,
     "largest": measure_largest,
+    "mixed": measure_mixed,
 }

@@ -6,6 +6,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 import anyio
+import msgspec
 from anyio.streams.tls import TLSAttribute
 
 from nacos_core.cli.bench.loads import Target
@@ -22,9 +23,11 @@ from nacos_core.client.http.location import locate
 from nacos_core.client.remedies import explain
 from nacos_core.common.objections import Objection
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.results.naming import Attention
 
 _REMOVAL_ROUNDS_COUNT: Final = 20
 _REMOVAL_PAUSE_SECONDS: Final = 0.25
+_ATTENTION: Final = "/nacos/v3/admin/ns/attention"
 _METRICS: Final = {3: "/nacos/v3/admin/ns/ops/metrics", 1: "/nacos/v1/ns/operator/metrics"}
 _CONNECTIONS: Final = {3: "/nacos/v3/admin/core/loader/current", 1: "/nacos/v2/core/loader/current"}
 
@@ -110,8 +113,23 @@ async def _remove_namespace(server: AnyServer, id: str) -> None:
         if not keys and not has_services:
             break
         await anyio.sleep(_REMOVAL_PAUSE_SECONDS)
+    if server.is_own:
+        await _dismiss_services(server, id)
     with suppress(NotFound):  # Ctrl-C came before it was created
         await server.remove_namespace(id)
+
+
+async def _dismiss_services(server: AnyServer, id: str) -> None:
+    """The instances have left with their connections, so ``status`` would report their services as down."""
+
+    async def dismiss(name: str) -> None:
+        with suppress(NotFound):
+            await server.admin.request("DELETE", _ATTENTION, {"namespaceId": id, "serviceName": name})
+
+    for _ in range(_REMOVAL_ROUNDS_COUNT):
+        listed = msgspec.convert(await server.admin.request("GET", _ATTENTION, {}), Attention).services
+        if not await run_all(dismiss, [each.service for each in listed if each.namespace == id]):
+            return
 
 
 async def _remove_services(server: AnyServer, id: str) -> bool:
