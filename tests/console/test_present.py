@@ -242,7 +242,7 @@ def test_instance_that_became_the_last_during_its_dialog_stays_online(node, open
 @pytest.mark.parametrize(
     ("path", "button", "fields", "sentence"),
     [
-        ("namespaces", "New namespace", {"Name": "a", "ID": "a b"}, r"is too long, or has characters|An id has up to"),
+        ("namespaces", "New namespace", {"Name": "a", "ID": "a b"}, "has characters that are not allowed"),
         ("namespaces", "New namespace", {"Name": "a", "ID": "public"}, "This name is taken already."),
         ("webhooks", "New webhook", {"Name": "a", "URL": "hooks"}, "A URL begins with http"),
         ("webhooks", "New webhook", {"Name": "a", "URL": "http://127.0.0.1/"}, "outside the networks that"),
@@ -254,4 +254,4 @@ def test_mistake_in_a_form_gets_a_plain_sentence(open_view, path, button, fields
     for label, text in fields.items():
         page.get_by_role("dialog").get_by_label(label, exact=True).fill(text)
     page.keyboard.press("Enter")
-    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(re.compile(sentence))
+    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(sentence)

@@ -52,7 +52,7 @@ const FIELDS: readonly [RegExp, Text][] = [
   [/tag/i, ["Tags", "标签"]],
 ];
 /** These texts belong to the protocol of Nacos, which has no codes for them. */
-const OF_FIELD = /^(?:Param '(\w+)' is illegal|Required parameter '(\w+)'.* not present)/;
+const OF_FIELD = /^(?:Param '([\w/]+)' is illegal|Required parameter '(\w+)'.* not present)/;
 const EXISTS = 410;
 
 export type Reason = Readonly<Record<string, string | undefined>>;

@@ -38,9 +38,8 @@ _is_name = re.compile(r"[^@#$%^&*]+").fullmatch
 
 def exists(namespace: str) -> NamespaceExists:
     """Build the error for an id that is taken."""
-    if namespace == DEFAULT_NAMESPACE:
-        return NamespaceExists(f"namespaceId [{namespace}] is default namespace id and already exist.")
-    return NamespaceExists(f"namespaceId [{namespace}] already exist.")
+    default = "is default namespace id and " if namespace == DEFAULT_NAMESPACE else ""
+    return with_reason(NamespaceExists(f"namespaceId [{namespace}] {default}already exist."), "name-taken")
 
 
 def absent(namespace: str) -> NamespaceAbsent:

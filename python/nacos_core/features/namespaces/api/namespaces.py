@@ -3,7 +3,6 @@
 from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain import namespaces as rules
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces.commands import UpdateNamespace
@@ -134,7 +133,7 @@ def _create(call: Call, asked: NewNamespace) -> Deferred:
 
     def show(is_created: Result) -> bool:
         if not is_created:
-            raise with_reason(rules.exists(command.namespace), "name-taken")
+            raise rules.exists(command.namespace)
         return True
 
     return call.propose(command, show)
