@@ -49,7 +49,7 @@ def check_figures(printed: str) -> None:
 
 
 def check_nothing_is_left(commands: Commands, namespace: str = "") -> None:
-    assert [each["id"] for each in commands.run("namespace", "list", "--json").json()] == ["public"]
+    assert [each["namespace"] for each in commands.run("namespace", "list", "--json").json()] == ["public"]
     assert "load-" not in commands.run("config", "list", "-n", namespace).out + commands.run("status").out
 
 
@@ -89,7 +89,7 @@ def test_ctrl_c_removes_the_namespace_with_its_data(node):
 
     def find_namespace():
         listed = commands.run("namespace", "list", "--json").json()
-        return next((each["id"] for each in listed if each["configCount"]), None)
+        return next((each["namespace"] for each in listed if each["configCount"]), None)
 
     words = [*COMMAND, "--seconds", "60", "--server", node.address]
     with subprocess.Popen(words, env=clean_environment()) as bench:
