@@ -44,7 +44,8 @@ def test_dialog_knows_who_needs_a_review(guarded: NodeProcess, accounts: Account
     def reopen(**exemptions: str) -> None:
         page.keyboard.press("Escape")
         admin.do("PUT", PROTECTION, namespaceId=namespace, **{"exemptGroups": "", "exemptRoles": ""} | exemptions)
-        page.get_by_role("button", name="Review and publish").click()
+        with page.expect_response("**/console/forecast/**"):
+            page.get_by_role("button", name="Review and publish").click()
 
     reopen(exemptGroups="G")
     buttons(page, "Publish")
