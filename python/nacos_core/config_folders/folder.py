@@ -204,8 +204,10 @@ class SeedFolder:
     def _join_folder(self, namespace: str, base: Path, texts: dict[Path, str]) -> dict[Key, ArchivedConfig]:
         """Return the configurations that one ``configs`` folder gives to a namespace."""
         metadata = {path: text for path, text in texts.items() if not self._loaded.files[path].group}
-        contents = self._find_contents(namespace, base, texts)
-        described = self._join_metadata(namespace, contents, metadata if contents else {})
+        path = base / archive.METADATA_V2
+        items = self._read_items(namespace, path, texts) if path in texts else {}
+        contents = self._find_contents(namespace, base, texts, items)
+        described = self._join_metadata(namespace, contents, metadata if contents else {}, items)
         joined = {}
         for (group, data_id), text in contents.items():
             key = (namespace, group, data_id)
@@ -225,10 +227,11 @@ class SeedFolder:
             joined[key] = config
         return joined
 
-    def _find_contents(self, namespace: str, base: Path, texts: dict[Path, str]) -> dict[tuple[str, str], str]:
+    def _find_contents(
+        self, namespace: str, base: Path, texts: dict[Path, str], items: dict[Key, dict[str, str]]
+    ) -> dict[tuple[str, str], str]:
         """Keep the items and the paths of one ``configs`` folder, and return its contents by group and data id."""
         metadata = base / archive.METADATA_V2
-        items = self._read_items(namespace, metadata, texts) if metadata in texts else {}
         found = [(key, metadata, item.get("content")) for key, item in items.items()]
         for path, text in texts.items():
             key = (namespace, self._loaded.files[path].group, path.name)
@@ -257,13 +260,19 @@ class SeedFolder:
         return items
 
     def _join_metadata(
-        self, namespace: str, texts: dict[tuple[str, str], str], metadata: dict[Path, str]
+        self,
+        namespace: str,
+        texts: dict[tuple[str, str], str],
+        metadata: dict[Path, str],
+        items: dict[Key, dict[str, str]],
     ) -> dict[tuple[str, str], ArchivedConfig]:
         """Return the configurations that the metadata of an unpacked export describes."""
         if not metadata:
             return {}
         try:
-            found = archive.read_unpacked(texts, {path.name: text for path, text in metadata.items()})
+            found = archive.read_unpacked(
+                texts, {path.name: text for path, text in metadata.items()}, [*items.values()]
+            )
         except MetadataIllegal as error:
             self._mistakes.append(f"{next(reversed(metadata))}: {error}")
             known = self.seeds.configs

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from nacos_core.common.patterns import compile_later
 from nacos_core.formats.properties import read_entries
 from nacos_core.formats.tree import Node
 
@@ -11,10 +12,10 @@ PROBLEM: Final = "a no-break or wide space cannot stand here: replace it with a 
 _NO_BREAK: Final = "\u00a0\u2007\u202f"
 _ALL: Final = _NO_BREAK + "\u2002\u2003\u2009\u3000"
 """A Chinese text may begin or end with a wide space, but no key does."""
-_ANY: Final = re.compile(f"[{_ALL}]")
-_AROUND_KEY: Final = re.compile(rf"\A-?[{_ALL}]|[{_ALL}]\Z|:[{_ALL}]")
-_AROUND_VALUE: Final = re.compile(rf"\A[{_NO_BREAK}]|[{_NO_BREAK}](?:\Z|#)")
-_AS_STRUCTURE: Final = re.compile(rf"(?:-|[\w.-]++:)?[{_ALL}]")
+_ANY: Final = compile_later(f"[{_ALL}]")
+_AROUND_KEY: Final = compile_later(rf"\A-?[{_ALL}]|[{_ALL}]\Z|:[{_ALL}]")
+_AROUND_VALUE: Final = compile_later(rf"\A[{_NO_BREAK}]|[{_NO_BREAK}](?:\Z|#)")
+_AS_STRUCTURE: Final = compile_later(rf"(?:-|[\w.-]++:)?[{_ALL}]")
 """At the beginning of a line, this was meant as an indentation, an item or a key."""
 
 

@@ -50,7 +50,8 @@ def check_figures(printed: str) -> None:
 
 def check_nothing_is_left(commands: Commands, namespace: str = "") -> None:
     assert [each["namespace"] for each in commands.run("namespace", "list", "--json").json()] == ["public"]
-    assert "load-" not in commands.run("config", "list", "-n", namespace).out + commands.run("status").out
+    assert "load-" not in commands.run("config", "list", "-n", namespace).out
+    assert not commands.run("status", "--json").json()["services"]
 
 
 @pytest.mark.thorough

@@ -300,13 +300,24 @@ async def read_existing(remote: Remote, data_id: str, group: str) -> StoredConfi
 
 async def find_hidden_lines(remote: Remote, data_id: str, group: str, stored: StoredConfig) -> set[str]:
     """Return the lines that the server masks, if it masks more than this client would: it knows the named secrets."""
+    return await compare_masks(data_id, stored, await read_masked(remote, data_id, group))
+
+
+async def read_masked(remote: Remote, data_id: str, group: str) -> dict[str, Any] | None:
+    """Return the current version as the server masks it; None if there is none, or the server is Nacos."""
+    with suppress(NotFound):
+        return dict(
+            await remote.admin.request("GET", VERSION_PATH, remote.name_config(data_id, group) | {"secrets": "hide"})
+        )
+    return None
+
+
+async def compare_masks(data_id: str, stored: StoredConfig, masked: dict[str, Any] | None) -> set[str]:
+    """Do as ``find_hidden_lines`` with the result of ``read_masked``."""
     from nacos_core.formats.masking.hiding import hide  # it takes long to import
 
-    with suppress(NotFound):  # Nacos hides nothing
-        query = remote.name_config(data_id, group) | {"secrets": "hide"}
-        hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
-        if hidden != stored.content and hidden != await run_sync(
-            hide, stored.content, stored.type or DEFAULT_TYPE, data_id
-        ):
-            return set(stored.content.splitlines()) - set(hidden.splitlines())
-    return set()
+    if masked is None or masked["content"] == stored.content:
+        return set()
+    if masked["content"] == await run_sync(hide, stored.content, stored.type or DEFAULT_TYPE, data_id):
+        return set()
+    return set(stored.content.splitlines()) - set(masked["content"].splitlines())

@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 from nacos_core.client import contexts
 from nacos_core.client.administration import forecasts
-from nacos_core.client.administration.contents import Name, read_most, read_pages
+from nacos_core.client.administration.contents import Name, read_pages
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import respell, warn
-from nacos_core.client.administration.one_config import find_hidden_lines, read_stored
+from nacos_core.client.administration.one_config import compare_masks, find_hidden_lines, read_masked, read_stored
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Progress, Terms
 from nacos_core.client.any_server.server import run_all
@@ -97,12 +97,11 @@ class Sides:
         if equal := {name for name, md5 in new.items() if md5 and md5 == old.get(name)}:
             equal -= set.symmetric_difference(*await run_all(_list_templates, sides))  # the same text means another
         unequal = [name for name in names if name not in found and name not in equal]
-        stored = await run_all(lambda side: _read_most(side, unequal), sides)
         done_count = len(names) - len(unequal)
 
         async def add(name: Name) -> None:
             nonlocal done_count
-            if (difference := await self._compare_keys(name, *stored)).keys or difference.obstacle:
+            if (difference := await self._compare_keys(*name)).keys or difference.obstacle:
                 found[name] = difference
             done_count += 1
             if progress:
@@ -113,14 +112,13 @@ class Sides:
         await run_all(add, unequal)
         return [found[name] for name in names if name in found]
 
-    async def _compare_keys(self, name: Name, *known: dict[Name, StoredConfig]) -> ConfigDifference:
-        (group, data_id), found = name, ConfigDifference(*name, "different")
+    async def _compare_keys(self, group: str, data_id: str) -> ConfigDifference:
+        found = ConfigDifference(group, data_id, "different")
         try:
-            new = known[0].get(name) or await _read(self._source, data_id, group)
-            old = known[1].get(name) or await _read(self._target, data_id, group)
+            new, new_lines = await _read_with_hidden_lines(self._source, data_id, group)
+            old, old_lines = await _read_with_hidden_lines(self._target, data_id, group)
             if (new.content, new.values) != (old.content, old.values):
-                pair, _ = await self._pair(data_id, group, new, old)
-                found.keys = pair.compare()
+                found.keys = (await _pair(data_id, new, old, new_lines | old_lines)).compare()
         except (Uncertain, ServerRefused) as error:
             found.obstacle = str(error)
         return found
@@ -128,24 +126,23 @@ class Sides:
     async def plan(self, data_id: str, group: str, names: Sequence[str], *, only_missing: bool) -> Planned:
         """Return the target with the chosen keys."""
         new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
-        pair, is_mask_known = await self._pair(data_id, group, new, old)
+        known = await find_hidden_lines(self._source, data_id, group, new)
+        known |= await find_hidden_lines(self._target, data_id, group, old)
+        pair = await _pair(data_id, new, old, known)
         keys = pair.choose(names, only_missing=only_missing)
         result = await run_sync(pair.copy, keys)
         shown = KeyPromotion([pair.describe(each) for each in keys], "")
-        if is_mask_known:
+        if not known:  # otherwise this client would not find all secrets
             compare = partial(hidden_difference, old.content, result.content, pair.format, data_id)
             shown.difference = await run_sync(compare, data_id, f"{data_id}, promoted")
         if result.is_template and not old.values:
             warn(f"{data_id} becomes a template, which the values of {self._target.namespace} fill in")
         return Planned(shown, old, result)
 
-    async def _pair(self, data_id: str, group: str, *stored: StoredConfig) -> tuple[Pair, bool]:
-        """Return the pair, and whether this client finds all of its secrets. Servers also hide the named ones."""
-        new, old = (StoredContent(each.content, each.type or DEFAULT_TYPE, each.values) for each in stored)
-        known: set[str] = set()
-        for remote, version in zip((self._source, self._target), stored, strict=True):
-            known |= await find_hidden_lines(remote, data_id, group, version)
-        return await run_sync(Pair, data_id, new, old, known), not known
+
+async def _pair(data_id: str, new: StoredConfig, old: StoredConfig, known: set[str]) -> Pair:
+    source, target = (StoredContent(each.content, each.type or DEFAULT_TYPE, each.values) for each in (new, old))
+    return await run_sync(Pair, data_id, source, target, known)
 
 
 async def _list(remote: Remote, pattern: str, group: str) -> dict[Name, str]:
@@ -164,11 +161,13 @@ async def _list_templates(remote: Remote) -> set[Name]:
     return found
 
 
-async def _read_most(remote: Remote, names: list[Name]) -> dict[Name, StoredConfig]:
-    with suppress(NotFound):  # Nacos has no such pages
-        versions = await read_most(remote.admin, remote.namespace, names)
-        return {name: _read_version(each) for name, each in versions.items()}
-    return {}
+async def _read_with_hidden_lines(remote: Remote, data_id: str, group: str) -> tuple[StoredConfig, set[str]]:
+    """One request answers both for a content without secrets."""
+    masked = await read_masked(remote, data_id, group)
+    if masked and not masked["isHidden"]:
+        return _read_version(masked), set()
+    stored = await _read(remote, data_id, group)
+    return stored, await compare_masks(data_id, stored, masked)
 
 
 def _read_version(version: dict[str, Any]) -> StoredConfig:

@@ -252,17 +252,20 @@ def convert_names(data: bytes, encoding: str) -> bytes:
     return converted.getvalue()
 
 
-def read_unpacked(contents: dict[tuple[str, str], str], metadata: dict[str, str]) -> Archive:
+def read_unpacked(
+    contents: dict[tuple[str, str], str], metadata: dict[str, str], items: list[dict[str, str]] | None = None
+) -> Archive:
     """Join the files of an archive that a user has unpacked.
 
     Args:
         contents: by group and data id.
         metadata: the text of ``METADATA_V1`` or ``METADATA_V2``, by its name.
+        items: those of ``METADATA_V2``, if the caller has read them.
 
     Raises:
         MetadataIllegal: the metadata cannot be parsed.
     """
-    return _join(_Texts(contents, metadata))
+    return _join(_Texts(contents, metadata, listing=_Listing(metadata, len(contents), items)))
 
 
 def _unpack(data: bytes, bytes_max: int) -> Archive:
@@ -410,13 +413,16 @@ def _config_key(name: str) -> tuple[str, str] | None:
 class _Listing:
     """The metadata of an archive with ``files_count`` other files."""
 
-    def __init__(self, metadata: dict[str, str], files_count: int) -> None:
+    def __init__(self, metadata: dict[str, str], files_count: int, items: list[dict[str, str]] | None = None) -> None:
         self.items: dict[tuple[str, str], dict[str, str]] = {}
         """Those of the second layout, by group and data id."""
         self.applications: dict[str, str] = {}
         """The lines of the first layout."""
         if METADATA_V2 in metadata:
-            self.items = _parse_v2(metadata[METADATA_V2], files_count)
+            count_max = files_count + ARCHIVE_ABSENT_COUNT_MAX
+            if not items or len(items) > count_max:  # a new reading gives the error for too many
+                items = metadata_yaml.read(metadata[METADATA_V2], count_max)
+            self.items = _index_v2(items)
         else:
             self.applications = _parse_v1(metadata.get(METADATA_V1, ""))
         self._spellings = {normalize("NFC", name): name for name in map("/".join, self.items) if not name.isascii()}
@@ -441,9 +447,9 @@ def _parse_v1(metadata: str) -> dict[str, str]:
     return applications
 
 
-def _parse_v2(metadata: str, files_count: int) -> dict[tuple[str, str], dict[str, str]]:
+def _index_v2(listed: list[dict[str, str]]) -> dict[tuple[str, str], dict[str, str]]:
     items = {}
-    for item in metadata_yaml.read(metadata, files_count + ARCHIVE_ABSENT_COUNT_MAX):
+    for item in listed:
         for name in ("dataId", "group"):
             if not item.get(name, "").strip():
                 raise MetadataIllegal(f"{METADATA_V2}: an item has no {name}")
