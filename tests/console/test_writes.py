@@ -202,6 +202,7 @@ def test_value_and_copied_keys_show_the_new_state(node, client, namespace, conte
     for key in ("size", "level"):
         page.get_by_role("checkbox", name=key).check()
     dialog = ask(page, f"Copy 2 keys to {namespace}")
+    expect(dialog).to_contain_text(f"This removes level from {namespace}")
     publish(node, namespace, NAME, FIX)
     press(dialog, "Copy")
     expect(dialog).to_contain_text("fix: true")

@@ -13,7 +13,7 @@ const NO_TOOLS = { tools: [] };
 
 /** Return the parts of a server that a publication repeats; the node works out the others. */
 function specificationOf(server: ServerDetail) {
-  const { version, allVersions, toolSpec, backendEndpoints, frontendEndpoints, ...kept } = server;
+  const { version, allVersions, toolSpec, resourceSpec, backendEndpoints, frontendEndpoints, ...kept } = server;
   return kept;
 }
 
@@ -33,6 +33,7 @@ export function ChangeServer({ resource, server, onClose, onDone }: ChangeProps 
       namespaceId: resource.namespaceId,
       serverSpecification: JSON.stringify(specification),
       toolSpecification: tools,
+      ...(Boolean(server.resourceSpec) && { resourceSpecification: JSON.stringify(server.resourceSpec) }),
       latest: latest.isOn,
       ...(!isLocal && { endpointSpecification: JSON.stringify({ type: "REF", data: server.remoteServerConfig?.serviceRef }) }),
     });

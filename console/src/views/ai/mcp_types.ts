@@ -31,6 +31,7 @@ export interface Tool {
 export interface ServerDetail extends Server {
   allVersions: { version: string }[];
   toolSpec?: { tools?: Tool[] | null } | null;
+  resourceSpec?: unknown;
   localServerConfig?: unknown;
   remoteServerConfig?: { serviceRef?: unknown } | null;
   backendEndpoints?: Endpoint[] | null;
@@ -49,6 +50,7 @@ export const isServerDetail = fields<ServerDetail>({
   ...SERVER,
   allVersions: listOf(fields<{ version: string }>({ version: isText })),
   toolSpec: optional(fields<{ tools?: Tool[] | null }>({ tools: optional(listOf(isTool)) })),
+  resourceSpec: isAnything,
   localServerConfig: isAnything,
   remoteServerConfig: optional(fields<{ serviceRef?: unknown }>({ serviceRef: isAnything })),
   backendEndpoints: optional(areEndpoints),

@@ -112,6 +112,7 @@ interface CopyProps extends KeysProps {
 
 function CopyDialog({ of, preview, onCopied, ...ends }: CopyProps) {
   const { keys, place, content, type, revision, isTemplate } = preview;
+  const removed = keys.filter((each) => each.source === null).map((each) => each.key);
   return (
     <PublishDialog
       title={t("copyKeys", { count: keys.length, name: of.target })}
@@ -123,6 +124,7 @@ function CopyDialog({ of, preview, onCopied, ...ends }: CopyProps) {
       onDone={() => (toast(t("copied", { count: keys.length })), ends.onClose(), onCopied())}
       {...ends}
     >
+      {removed.length > 0 && <p class="notice">{t("removesKeys", { keys: removed.join(", "), name: of.target })}</p>}
       {keys.some((each) => hasMask(each.source ?? "")) && <p class="notice">{t("keysHaveSecret", { name: of.target })}</p>}
       {isTemplate && <p class="muted">{t("templatesText", { name: of.target })}</p>}
       <Difference labels={[of.target, t("afterCopy")]} before={preview.hiddenBefore} after={preview.hiddenAfter} type={type} />

@@ -50,6 +50,7 @@ export const t = textsOf({
   onlyReadable: ["Only configurations and values that you may read are compared.", "仅比较您有权读取的配置和变量。"],
   other: ["Other namespace", "另一个命名空间"],
   removesKey: ["Selecting it removes it from {name}. To copy it the other way, press Swap.", "选中后将从 {name} 中删除此键。如需反向复制，请点击“交换”。"],
+  removesKeys: ["This removes {keys} from {name}.", "此操作会从 {name} 中删除 {keys}。"],
   replaces: ["Replaces the current one", "替换现有配置"],
   secret: ["Secret, not compared", "敏感值，未比较"],
   secretText: [
