@@ -552,7 +552,7 @@ def argon2id(password: bytes, salt: bytes, memory_kib: int, passes: int) -> byte
     """Return the digest of 32 bytes, with one lane. Other threads run meanwhile."""
 
 def generate_load(arguments: Sequence[str]) -> int:
-    """Run a command line of `nacos-load`, which prints to stdout, and return its exit code. Windows lacks it."""
+    """Run a command line of `nacos-load`, which prints to stdout, and return its exit code."""
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any

@@ -98,7 +98,7 @@ def test_core_uses_effect_only_in_allowed_folders(effect: str) -> None:
 
 
 def test_only_one_rust_module_depends_on_the_system() -> None:
-    """The load generator is not part of the product, and needs Unix."""
+    """The load generator is no part of a node, and needs Unix."""
     exempt = (CORE / "platform", ROOT / "rust" / "load")
     paths = [path for path in written_in(".rs") if not any(map(path.is_relative_to, exempt))]
     assert list(lines_with(RUST_SYSTEMS, paths)) == []
@@ -156,7 +156,7 @@ def python_packages(requirements: Iterable[str]) -> set[str]:
 def crates(table: str, *folders: str) -> set[str]:
     manifests = [read_toml(f"rust/{folder}/Cargo.toml") for folder in folders]
     sections = [section for manifest in manifests for section in (manifest, *manifest.get("target", {}).values())]
-    return {name for section in sections for name in section.get(table, {})} - {"nacos-core"}
+    return {name for section in sections for name in section.get(table, {})} - {"nacos-core", "nacos-load"}
 
 
 def explained(heading: str) -> list[str]:

@@ -29,7 +29,7 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
     """Show what needs attention: the cluster, services, applications, rejected configurations and open changes."""
     found = client.cluster.overview(namespace=only)
     out.result(out.merge(found, isWell=found.is_well))
-    if found.is_well:
+    if found.is_well and not found.small_losses:
         out.text("No trouble in the cluster, or in what this user may read.", style="green")
     for title, lines in {"Cluster": found.troubles, "Not checked": found.unknown}.items():
         if lines:
@@ -39,9 +39,13 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
         out.heading("Applications whose login has ended", "red")
         out.text(*(f"{name_client(it)}: {it.text}" for it in found.ended_logins))
     _print_stale(out, found.stale_clients)
-    if found.services:
-        out.heading("Services in trouble", "red")
-        out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, found.services))
+    for title, colour, services in (
+        ("Services in trouble", "red", found.services),
+        ("Services that have lost instances", "yellow", found.small_losses),
+    ):
+        if services:
+            out.heading(title, colour)
+            out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, services))
     _print_unchecked(out, found.unchecked_instances)
     if found.rejections:
         out.heading("Rejected configurations: `nacos-core config delivery` says why", "red")

@@ -38,6 +38,7 @@ type ObjectionCode = Literal[
     "revives-change",
     "overtaken",
     "has-listeners",
+    "has-clients",
     "cuts-off",
     "last-serving",
     "omits-files",

@@ -29,6 +29,8 @@ class Overview(msgspec.Struct, rename="camel"):
     """Persistent instances whose health nobody checks."""
     warnings: list[DeliverySummary] = []
     """Configurations that clients have applied with a warning. That is no trouble."""
+    small_losses: list[TroubledService] = []
+    """Services that still serve well, although failed instances were not replaced. That is no trouble."""
 
     @property
     def is_well(self) -> bool:

@@ -15,7 +15,6 @@ mod frozen;
 mod grays;
 mod history;
 mod hub;
-#[cfg(unix)]
 mod load;
 mod log;
 mod metrics;
@@ -73,7 +72,6 @@ mod _core {
 
     #[pymodule_export]
     use super::access::{Asker, check_grant};
-    #[cfg(unix)]
     #[pymodule_export]
     use super::load::generate_load;
     #[pymodule_export]

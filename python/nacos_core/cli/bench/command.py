@@ -13,7 +13,6 @@ from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import HASHING_SECONDS, ServerOptions, is_typed, server_options
 from nacos_core.cli.shared.signals import interrupting
 from nacos_core.common.optional_core import require_core
-from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
@@ -30,10 +29,6 @@ def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
     it measure another server, which may be Nacos. There it works in a new namespace, and removes that again.
     """
     require_core("the benchmark")
-    from nacos_core import _core
-
-    if not hasattr(_core, "generate_load"):
-        raise NacosCoreError("the load generator does not run on Windows: measure with --server from another system")
     if is_typed("server") or is_typed("context"):
         from nacos_core.cli.bench.other_server import borrow_namespace
 
@@ -41,7 +36,7 @@ def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
         name, opened = server.describe(), borrow_namespace(out, server, is_forced=force)
     else:
         name, opened = f"nacos-core {nacos_core.__version__} on this machine", _start_node()
-    found = []
+    found: list[Measurement] = []
     with interrupting(), opened as target:
         for load in LOADS:
             with out.progress(load.name) as show:
@@ -58,6 +53,7 @@ def _start_node() -> Iterator[Target]:
     # A node without a named folder would not sync its writes.
     with tempfile.TemporaryDirectory(prefix="nacos-core-bench-") as folder, nacos_core.open_node(data=folder) as node:
         freeze_gc()
+        assert node.grpc_port, "it has sockets"
         yield Target(node.host, node.grpc_port)
 
 
