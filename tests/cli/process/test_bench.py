@@ -69,6 +69,13 @@ def test_bench_logs_in_over_tls_and_leaves_nothing(locked, certificates):
     check_nothing_is_left(commands)
 
 
+def test_bench_names_the_missing_right_first(locked, certificates):
+    server = f"https://localhost:{locked.port}", "--ca-file", f"{certificates}/ca.pem"
+    with nacos_core.connect(server[0], ca_file=server[2], username="nacos", password=ADMINISTRATOR_PASSWORD) as client:
+        client.users.create("ann", password := "a long password of ann")
+    assert "needs an administrator" in Commands(*server, "--username", "ann", "--password", password).refused("bench")
+
+
 def test_generator_sends_no_token_to_a_server_with_another_certificate(locked, certificates):
     other = ssl.PEM_cert_to_DER_cert(
         Path(certificates, "other.pem").read_text().partition(ssl.PEM_FOOTER)[0] + ssl.PEM_FOOTER

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
 
 
-@command("bench", epilog="The exit code is 1 if a request fails.")
+@command("bench", epilog="The exit code is 1 if a measured request fails. The default of --server does not apply.")
 @option("--seconds", metavar="TIME", type=kinds.seconds(0.1, 60), default=3.0, help="duration of each load (3)")
 @flag("--force", help="load a server although it has clients")
 @server_options(HASHING_SECONDS)

@@ -15,7 +15,7 @@ from nacos_core.client.administration.notes import count_of
 from nacos_core.client.any_server import visits
 from nacos_core.client.any_server.model import Namespace
 from nacos_core.client.any_server.server import AnyServer, open_server
-from nacos_core.client.errors import ServerRefused, Unreachable
+from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.location import locate
 from nacos_core.client.remedies import explain
@@ -43,6 +43,7 @@ def borrow_namespace(out: Printer, options: ServerOptions, *, is_forced: bool) -
         yield target
     finally:
         if is_created:
+            out.hint(f"removing the namespace {id}")
             try:
                 _run(options, lambda server: visits.remove_with_data(server, id))
             except NacosCoreError, KeyboardInterrupt:
@@ -64,9 +65,17 @@ async def _object_to_clients(server: AnyServer) -> list[Objection]:
         if not (clients_count := await visits.count_clients(server)):
             return []
         text = f"{server.admin.servers[0]} has {count_of(clients_count, 'client')}"
+    except AccessDenied as error:  # nobody else may create a namespace
+        raise AccessDenied(f"the benchmark needs an administrator: {error}", error.code) from None
     except ServerRefused, KeyError, TypeError:
-        text = f"{server.admin.servers[0]} does not tell this user whether it has clients"
-    return [Objection("has-clients", f"{text}, and the benchmark uses all of its capacity", "measure a spare server")]
+        text = f"{server.admin.servers[0]} does not tell whether it has clients"
+    return [
+        Objection(
+            "has-clients",
+            f"{text}, and the benchmark takes its capacity and fills its history",
+            "measure a spare server",
+        )
+    ]
 
 
 async def _find_target(server: AnyServer) -> Target:
