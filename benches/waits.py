@@ -1,19 +1,20 @@
 """Time what users wait for, each as a multiple of a floor from the same run. It takes about two minutes, on Linux."""
 
 import argparse
-import contextlib
 import http.server
 import socket
 import threading
 import time
+import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
+from urllib.parse import urlencode
 
 import yaml
 
 import nacos_core
-from cluster_nodes import Node, connect, publish_over
+from cluster_nodes import Node
 from compare_report import table
 from waits_tools import (
     FORMATS,
@@ -60,7 +61,7 @@ def measure_keys(node: Node, format: str, size_bytes: int) -> Iterator[Row]:
         client.config.publish(name, make_content(format, size_bytes), type=format)
         actions: dict[str, tuple[Action, int]] = {
             "`keys.set`": (lambda number: client.keys.set(name, {"release": number + 1}), 29),
-            "`keys.history`, 30 versions": (lambda _: list(client.keys.history(name, "release")), 3),
+            "`keys.history`, 30 versions": (lambda _: client.keys.history(name, "release"), 3),
             "`config.live`": (lambda _: client.config.live(name, dict).close(), 20),
         }
         for title, (action, count) in actions.items():
@@ -74,17 +75,17 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 
 
-def time_publications(node: Node, name: str, content: str) -> float:
+def time_publications(node: Node, format: str, content: str) -> float:
     def publish(number: int) -> None:
-        with contextlib.closing(connect(node, 60)) as connection:
-            if publish_over(connection, name, content.replace("0", str(number), 1)) != 200:
-                raise SystemExit("a publication has failed")
+        form = {"dataId": f"checked.{format}", "group": "DEFAULT_GROUP", "type": format}
+        body = urlencode(form | {"content": content.replace("0", str(number), 1)}).encode()
+        urllib.request.urlopen(f"http://{node.address.http}/nacos/v1/cs/configs", body, timeout=60).close()
 
     return time_processor(publish, 150, node, settle_seconds=2)
 
 
 def measure_checked_writes(bare: Node, format: str, size_bytes: int) -> Iterator[Row]:
-    version = f"checked.{format}", make_content(format, size_bytes, seed=1)
+    version = format, make_content(format, size_bytes, seed=1)
     with (
         http.server.HTTPServer(("127.0.0.1", 0), Receiver) as receiver,
         run_node("--config-validation", "error", "--webhook-networks", "127.0.0.1/32") as node,
@@ -131,7 +132,7 @@ def measure_choice(node: Node) -> Iterator[Row]:
     with nacos_core.connect(node.address.http) as client:
 
         def time_choice(count: int) -> float:
-            instances = [nacos_core.Instance("127.0.0.1", port + 1) for port in range(count)]
+            instances = [nacos_core.Instance(ip="127.0.0.1", port=port + 1) for port in range(count)]
             client.naming.register_batch(f"of-{count}", instances)
             return time_processor(lambda _: client.naming.select_one(f"of-{count}"), 2000)
 
