@@ -34,6 +34,7 @@ type ObjectionCode = Literal[
     "filled-in",
     "empties",
     "undoes-change",
+    "published-version",
     "ends-change",
     "revives-change",
     "overtaken",

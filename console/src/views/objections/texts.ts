@@ -27,6 +27,11 @@ export const t = textsOf({
   "omits-files": ["The import would leave out {name}.", "导入将不包含 {name}。"],
   "overtaken": ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
   "plain-secret": ["{name} looks like a secret, but every viewer could read it as a plain value.", "{name} 看起来是敏感值，但作为普通变量，所有查看者都能读到它。"],
+  "published-version-changes": ["This changes the published version {version} of the MCP server {name}.", "此操作会修改 MCP 服务器 {name} 已发布的版本 {version}。"],
+  "published-version-copy": ["Clients that watch the prompt {name} would no longer get its latest version {version}.", "监听提示词 {name} 的客户端将不再获得其最新版本 {version}。"],
+  "published-version-drops": ["This removes the published version {version} of the MCP server {name}.", "此操作会删除 MCP 服务器 {name} 已发布的版本 {version}。"],
+  "published-version-moves": ["This moves `latest` of the MCP server {name} from {version} to {next}.", "此操作会将 MCP 服务器 {name} 的 `latest` 从 {version} 移到 {next}。"],
+  "published-version-unread": ["This replaces {name}, which belongs to the AI registry.", "此操作会替换属于 AI 注册中心的 {name}。"],
   "replaces-content": ["This one line replaces the whole content of {name}.", "这一行将替换 {name} 的全部内容。"],
   "revives-change": ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
   "schema-unenforced": [

@@ -23,6 +23,7 @@ TOOLS_GROUP: Final = "mcp-tools"
 """One configuration per version with tools."""
 RESOURCES_GROUP: Final = "mcp-resources"
 """One configuration per version with resources."""
+MCP_GROUPS: Final = (VERSIONS_GROUP, SPECIFICATIONS_GROUP, TOOLS_GROUP, RESOURCES_GROUP)
 ENDPOINTS_GROUP: Final = "mcp-endpoints"
 """Group of the services for endpoints, unless a server refers to another service."""
 LATEST_GROUP: Final = "nacos-ai-prompt"

@@ -155,9 +155,14 @@ def find_server(hub: Hub, namespace: str, server_id: str) -> ServerRecord | None
     if config is None:
         return None
     try:
-        fields, stored = without_nulls(read_fields(config.content)), _read_versions(config.content)
+        return read_server(namespace, server_id, config.content)
     except DECODING_ERRORS as error:
         raise _unreadable(VERSIONS_GROUP, versions_data_id(server_id), error) from None
+
+
+def read_server(namespace: str, server_id: str, content: bytes) -> ServerRecord:
+    """Parse a list of versions. Raise one of ``DECODING_ERRORS`` if it is invalid."""
+    fields, stored = without_nulls(read_fields(content)), _read_versions(content)
     names = [each.version for each in stored.version_details]
     latest = stored.latest_published_version
     if latest not in names:

@@ -1,5 +1,6 @@
 """The AI registry. A node that does not use it loads only its state and its command."""
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -17,12 +18,14 @@ from nacos_core.features.ai.api import (
     uploads,
 )
 from nacos_core.features.ai.api.access import withholds_past
+from nacos_core.features.ai.api.objections import RegistryObjector
 from nacos_core.features.ai.commands import COMMANDS
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.ownership import COPY_GROUPS
 from nacos_core.features.ai.state import Resources
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.writes import Step, has_no_own_writer
 
 _ABILITIES: Final = {
     "mcp": True,
@@ -44,11 +47,17 @@ def _open(host: Host) -> None:
     host.context.withholders.update(dict.fromkeys(COPY_GROUPS, partial(withholds_past, host.context)))
 
 
+def _steps(host: Host) -> Iterator[Step]:
+    objector = RegistryObjector(host.context)
+    yield Step("objections", objector.check, objector.check_all, passes_batch=has_no_own_writer)
+
+
 FEATURE: Final = Feature(
     state=[_make_index, lambda state: Resources()],
     commands=COMMANDS,
     endpoints=[capabilities, cards, endpoints, grpc, packages, prompts, resources, servers, tools, uploads],
     abilities=_ABILITIES,
     open=_open,
+    steps=_steps,
     is_served=lambda settings: settings.ai,
 )

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.domain.ai.rules import VERSIONS_GROUP
+from nacos_core.common.names import Key
+from nacos_core.domain.ai.rules import MCP_GROUPS, VERSIONS_GROUP
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -67,6 +68,12 @@ class McpIndex:
     def name_of(self, namespace: str, server_id: str) -> str | None:
         """Return the name of the server with this id, or None."""
         return self._names.get((namespace, server_id))
+
+    def find_owner(self, key: Key) -> str | None:
+        """Return the id of the server to which a configuration belongs, or None."""
+        namespace, group, data_id = key
+        ids = (data_id[:at] for at, each in enumerate(data_id) if each == "-" and group in MCP_GROUPS)
+        return next((each for each in ids if (namespace, each) in self._names), None)
 
     def entries(self, namespace: str) -> Sequence[Entry]:
         """Return all servers of a namespace, sorted by name."""

@@ -20,10 +20,7 @@ from nacos_core.replication.commands import Command
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-COPY_GROUPS: Final = (
-    *(rules.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP),
-    rules.LATEST_GROUP,
-)
+COPY_GROUPS: Final = (*rules.MCP_GROUPS, rules.LATEST_GROUP)
 """The groups in which gateways read public resources."""
 
 
@@ -64,7 +61,7 @@ def is_withheld(state: StateMachine, key: Key, actor: Actor) -> bool:
     else:
         ids = [data_id[:at] for at, each in enumerate(data_id) if each == "-"]
         resource = next(filter(None, (resources.get_by_id(namespace, each) for each in ids)), None)
-        if resource is None and any(state[McpIndex].name_of(namespace, each) for each in ids):
+        if resource is None and state[McpIndex].find_owner(key):
             return False  # a public server that has only configurations
     if resource is not None:
         return not may_read(resource, actor)
