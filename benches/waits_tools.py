@@ -23,6 +23,7 @@ from nacos_core.client.any_server.configs import pack
 from nacos_core.client.any_server.model import Config
 
 FORMATS = ("yaml", "properties", "json")
+PASSWORD = "waits-Password-1"
 _PARTS = ("billing", "catalog", "checkout", "ledger", "loyalty", "pricing", "routing", "shipping")
 _ARCHIVE_COUNT = 5000
 
@@ -54,8 +55,9 @@ def run_node(*options: str) -> Iterator[Node]:
     with tempfile.TemporaryDirectory() as folder, this_cluster(Path(folder), members_count=1) as cluster:
         (node,) = cluster.nodes
         node.command += options
-        node.environment["PYTHONDONTWRITEBYTECODE"] = ""
-        cluster.start()
+        node.environment |= {"PYTHONDONTWRITEBYTECODE": "", "NACOS_CORE_ADMIN_PASSWORD": PASSWORD}
+        node.launch()
+        cluster.wait_ready(node)
         yield node
 
 
@@ -89,11 +91,14 @@ def read_family_seconds(process_id: int) -> float:
     """Return the processor time of a process with its children, also the ended ones."""
     folder = Path(f"/proc/{process_id}")
     try:
-        ticks = sum(map(int, (folder / "stat").read_text().rpartition(")")[2].split()[11:15]))
+        ended_ticks = sum(map(int, (folder / "stat").read_text().rpartition(")")[2].split()[13:15]))
+        own_seconds = time.clock_gettime(~process_id << 3 | 2)  # as `clock_getcpuclockid`: a tick would be 10 ms
         children = " ".join(each.read_text() for each in folder.glob("task/*/children")).split()
     except OSError:  # it has just ended
         return 0
-    return ticks / os.sysconf("SC_CLK_TCK") + sum(read_family_seconds(int(each)) for each in children)
+    return (
+        own_seconds + ended_ticks / os.sysconf("SC_CLK_TCK") + sum(read_family_seconds(int(each)) for each in children)
+    )
 
 
 def time_processor(action: Action, count: int, node: Node | None = None, *, settle_seconds: float = 0) -> float:
