@@ -9,8 +9,8 @@ import pytest
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.documents import parse
-from nacos_core.formats import pieces, yaml_syntax
-from nacos_core.formats.keys import content, key_process, messages
+from nacos_core.formats import pieces, yaml_native, yaml_syntax
+from nacos_core.formats.keys import content, focus, key_process, messages
 from nacos_core.formats.masking.hiding import hide, hide_pair
 from nacos_core.formats.masking.secret_values import read_secrets
 from nacos_core.formats.memo import Memo
@@ -161,7 +161,7 @@ def list_answers(seed, format, texts):
     versions, about = [store(each, format) for each in texts], ("app", frozenset(["known-text-1"][: seed % 4 == 0]))
     listed = ask(messages.ListKeys(*about, versions[0], "", True, False))[1]
     keys = [each["key"] for each in listed["keys"]] if listed and listed["keys"] else ["a"]
-    questions = [messages.NameChanges(*about, *versions[1:], 3)]
+    questions = [messages.NameChanges(*about, *versions[at : at + 2], 3) for at in (0, 1)]
     for key in ("", *chance.choices(keys, k=2), chance.choice(keys).upper()):
         reveals, edit = chance.random() < 0.3, KeyEdit(key, chance.choice([*VALUES, '["a", "c"]', None]))
         questions += [
@@ -307,6 +307,33 @@ def test_later_version_costs_a_fraction_of_the_first(work, format):
         within_steps(100_000, work, format, *versions[:2])
     assert work(format, *versions[:2])
     assert within_steps(100_000, work, format, *versions[2:])
+
+
+@pytest.mark.parametrize("work", [validate, mask_both])
+def test_small_content_is_parsed_in_one_go(work, monkeypatch):
+    texts, parse_natively = [], yaml_native.parse
+    monkeypatch.setattr(yaml_native, "parse", lambda text, spend: texts.append(text) or parse_natively(text, spend))
+    text = write_long("yaml", 30, 0)
+    assert work("yaml", text, text)
+    assert (len(text) > 1500, texts) == (True, [text])
+
+
+@pytest.mark.parametrize("format", WRITERS)
+def test_new_value_is_named_from_one_reading_of_its_piece(format, monkeypatch):
+    versions, texts, read = [write_long(format, 100, number) for number in range(3)], [], focus.read_outline
+    assert name_changes(format, *versions[:2])
+    for module in (focus, content):
+        monkeypatch.setattr(module, "read_outline", lambda stored, *rest: texts.append(stored) or read(stored, *rest))
+    assert name_changes(format, *versions[1:])
+    assert [len(each.content) < 1000 for each in texts] == [True]
+
+
+@pytest.mark.parametrize("secret", ["filling-150", "section-1"])
+def test_name_of_a_new_value_hides_a_known_secret(secret):
+    old = "section-1:\n" + FILLING.replace("filling", "  filling")
+    versions = [store(each, "yaml") for each in (old, old.replace(": 150", ": 0"))]
+    (name,) = ask(messages.NameChanges("a", frozenset([secret]), *versions, 5))[1]["keys"]
+    assert name == "section-1.filling-150".replace(secret, "******")
 
 
 def test_edit_of_a_content_without_pieces_reads_each_version_once(monkeypatch):

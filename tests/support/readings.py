@@ -15,6 +15,7 @@ def forget_readings() -> None:
         memo.clear()
     pieces._cut.cache_clear()
     focus.find_index.cache_clear()
+    focus._outlines.clear()
 
 
 @pytest.fixture

@@ -5,7 +5,8 @@ found in a piece, by the text of that piece, in a ``Memo``:
 
 - ``validation/yaml_rules``: that it is valid;
 - ``masking/secret_values``: its secrets, and what ties it to other pieces. Also the secrets of whole contents;
-- ``keys/focus``: the names of its keys. ``keys/key_process`` also keeps the contents that it has read.
+- ``keys/focus``: the names of its keys, and for the last pieces their values. ``keys/key_process`` also keeps the
+  contents that it has read.
 
 Each of them names its budget. No result depends on what is remembered, or on where the cuts are.
 
@@ -28,6 +29,8 @@ CUT_CHARACTERS_MAX: Final = 256 * 1024
 """Longer contents are read as a whole."""
 PIECE_CHARACTERS: Final = 128
 """A piece ends at one of the next keys once it has this length."""
+_PIECES_COUNT_MIN: Final = 16
+"""A content that has no room for more is read as a whole. Its first reading would cost half as much again."""
 _SECTION_PIECES_COUNT: Final = 6
 """A section that has room for more pieces is cut too."""
 _GROWTH_MAX: Final = 2
@@ -75,7 +78,7 @@ class Piece(NamedTuple):
 
 def cut(text: str, format: str) -> Sequence[Piece]:
     """Return the pieces, which cover the text. Return none if it must be read as a whole."""
-    is_worth = format in _CUTTERS and _is_long(0, len(text)) and len(text) <= CUT_CHARACTERS_MAX
+    is_worth = format in _CUTTERS and _PIECES_COUNT_MIN * PIECE_CHARACTERS < len(text) <= CUT_CHARACTERS_MAX
     return _cut(text, format) if is_worth else ()
 
 

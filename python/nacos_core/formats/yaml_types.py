@@ -20,6 +20,11 @@ _IMPLICIT_TYPES: Final = re.compile(
 _IMPLICIT_CHARACTERS_MAX: Final = 1024
 
 
+def is_merge(key: Node) -> bool:
+    """Return whether a key is ``<<``. For most keys, this is far quicker than ``type_of``."""
+    return (key.text == "<<" or bool(key.tag)) and type_of(key) == "merge"
+
+
 def type_of(node: Node) -> str:
     """Return a type such as ``str``, ``int`` or ``map``. A tag that YAML does not define begins with ``!``."""
     if node.tag.startswith(TAG_PREFIX):

@@ -70,20 +70,20 @@ async def _exchange(process: trio.Process, request: bytes) -> bytes:
     assert process.stdin is not None, "the pipes are open"
     try:
         await process.stdin.send_all(request)
-        head = await _receive(process, LENGTH_BYTES)
-        return await _receive(process, int.from_bytes(head, "big"))
+        return await _receive(process)
     except trio.BrokenResourceError:
         assert process.stderr is not None, "the pipes are open"
         errors = b"".join([each async for each in process.stderr])
         raise ProcessEnded(await process.wait(), errors) from None
 
 
-async def _receive(process: trio.Process, count: int) -> bytes:
+async def _receive(process: trio.Process) -> bytes:
+    """Return an answer without its length. One read usually gets both, because nothing follows them."""
     assert process.stdout is not None, "the pipes are open"
     received = bytearray()
-    while len(received) < count:
-        chunk = await process.stdout.receive_some(count - len(received))
+    while len(received) < LENGTH_BYTES + int.from_bytes(received[:LENGTH_BYTES], "big"):
+        chunk = await process.stdout.receive_some()
         if not chunk:
             raise trio.BrokenResourceError
         received += chunk
-    return bytes(received)
+    return bytes(received[LENGTH_BYTES:])

@@ -14,7 +14,7 @@ from nacos_core.formats import spaces
 from nacos_core.formats.parse_errors import Malformed, explain_repeated
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml
-from nacos_core.formats.yaml_types import TAG_PREFIX, type_of
+from nacos_core.formats.yaml_types import TAG_PREFIX, is_merge, type_of
 from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct, construct_scalar
 
 _TEXT_TYPES: Final = ("str", "value", "merge")
@@ -73,7 +73,7 @@ class _Reader:
         own: dict[object, Node] = {}
         for written, value in node.pairs:
             key_node = written.original
-            if (key_node.tag or key_node.text == "<<") and type_of(key_node) == "merge":
+            if is_merge(key_node):
                 for key, tree in self._list_merged(value.original):
                     entries.setdefault(_identify(key), (key, tree))
                 continue

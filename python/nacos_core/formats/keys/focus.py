@@ -1,18 +1,20 @@
 """Chooses the pieces of a content that a question about some keys must read (see ``formats/pieces.py``)."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from functools import cached_property, lru_cache, partial
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from nacos_core.formats.keys.outline import Span, Uncertain
+from nacos_core.formats.keys.outline import Outline, Span, Uncertain
 from nacos_core.formats.keys.reading import BOM, StoredContent, read_outline
 from nacos_core.formats.keys.trees import EXPANDED_CHARACTERS_MAX
 from nacos_core.formats.memo import Memo
 from nacos_core.formats.pieces import Piece, cut
 
 NAMES_BYTES_MAX: Final = 6 * 1024 * 1024
-"""Memory for the names in the pieces that were read."""
+"""Memory for the names in the pieces that were read. The keys of the last pieces take another quarter."""
+READ_BYTES: Final = 60
+"""The memory for a character that was read by key."""
 
 _sign = re.compile(r"[\W_]++")
 
@@ -26,6 +28,7 @@ class _Names(NamedTuple):
 
 
 _names: Final = Memo[_Names | None](NAMES_BYTES_MAX)
+_outlines: Final = Memo[Outline[Any]](NAMES_BYTES_MAX // 4)
 
 
 def find_stem(key: str) -> str:
@@ -33,9 +36,14 @@ def find_stem(key: str) -> str:
     return _sign.sub("", key.partition("@")[0].casefold())
 
 
+def _read_piece(piece: StoredContent) -> Outline[Any]:
+    read = partial(read_outline, piece, piece.type, "a piece")
+    return _outlines.find(piece, read, lambda _: READ_BYTES * len(piece.content))
+
+
 def _read_names(piece: StoredContent) -> _Names | None:
     try:
-        outline = read_outline(piece, piece.type, "a piece")
+        outline = _read_piece(piece)
     except Uncertain:
         return None
     stems = frozenset(find_stem(each.name) for each in outline.settings.values())
@@ -96,12 +104,45 @@ class Index:
             return None
         return set().union(self._repeated, other._repeated, *(each.stems for each in changed))
 
+    def find_new_values(self, earlier: Index) -> tuple[list[str], list[list[Span]]] | None:
+        """Return the changed keys, and the places of their names in both versions, without another reading.
+
+        Return None unless only values differ, in one piece whose keys depend on no other.
+        """
+        pairs = enumerate(zip(earlier._pieces, self._pieces, strict=False))
+        changed = [at for at, (one, other) in pairs if one.text != other.text]
+        is_alike = (len(self._pieces), self._is_template) == (len(earlier._pieces), earlier._is_template)
+        if len(changed) != 1 or not (is_alike and earlier._is_apart(at := changed[0]) and self._is_apart(at)):
+            return None
+        old, new = (_read_piece(it._store(it._pieces[at])) for it in (earlier, self))
+        if old.settings.keys() != new.settings.keys():
+            return None
+        keys = [key for key, each in new.settings.items() if each.values != old.settings[key].values]
+        return keys, [list(each._place_names(at, keys)) if keys else [] for each in (earlier, self)]
+
+    def _is_apart(self, at: int) -> bool:
+        is_plain = bool(self._names) and not any(each.has_condition for each in self._names)
+        return is_plain and not self._pieces[-1].document and self._repeated.isdisjoint(self._names[at].stems)
+
+    def _place_names(self, at: int, keys: list[str] | None = None) -> Iterator[Span]:
+        """Yield the places of some names in a piece, and of all names in the pieces that open its sections."""
+        piece = self._pieces[at]
+        outline, shift = _read_piece(self._store(piece)), piece.start - piece.head_count
+        for key in outline.settings if keys is None else keys:
+            spans = outline.list_name_spans(outline.settings[key])
+            yield from ((start + shift, end + shift) for start, end in spans if end > piece.head_count)
+        for opener in (each for each in piece.needs if each < at):
+            yield from self._place_names(opener)
+
+    def _store(self, piece: Piece) -> StoredContent:
+        return StoredContent(piece.text, self._format, self._is_template)
+
     @cached_property
     def _names(self) -> list[_Names]:
         """For each piece. The list is empty if only a reading of the whole is certain."""
         found, expanded_count = list[_Names](), 0
         for each in self._pieces:
-            own = StoredContent(each.text, self._format, self._is_template)
+            own = self._store(each)
             names = _names.find(own, partial(_read_names, own), partial(_weigh, each))
             if names is None or (expanded_count := expanded_count + names.expanded_count) > EXPANDED_CHARACTERS_MAX:
                 return []

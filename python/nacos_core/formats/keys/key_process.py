@@ -1,6 +1,7 @@
 """Process that reads and edits keys for a node. The kernel limits its processor time and memory."""
 
 import sys
+from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -13,15 +14,16 @@ from nacos_core.formats.difference import unified
 from nacos_core.formats.keys import messages
 from nacos_core.formats.keys.content import KeyedContent, check_has_keys
 from nacos_core.formats.keys.editing import edit_keys
-from nacos_core.formats.keys.focus import find_index, find_stem
+from nacos_core.formats.keys.focus import READ_BYTES, find_index, find_stem
 from nacos_core.formats.keys.given import read_json
 from nacos_core.formats.keys.lists import merge_lists
 from nacos_core.formats.keys.messages import LENGTH_BYTES, EditedKeys, Question, Stored
-from nacos_core.formats.keys.outline import Uncertain
-from nacos_core.formats.keys.reading import StoredContent, choose_format
+from nacos_core.formats.keys.outline import Span, Uncertain
+from nacos_core.formats.keys.reading import BOM, StoredContent, choose_format
 from nacos_core.formats.keys.reversal import revert_keys
 from nacos_core.formats.keys.typed import to_json
 from nacos_core.formats.masking.hiding import hide_found
+from nacos_core.formats.masking.secret_values import read_secrets
 from nacos_core.formats.memo import Memo
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.results.keys import ConfigKey, KeyChange, KeyEdit
@@ -29,8 +31,6 @@ from nacos_core.system.platforms import PLATFORM
 
 CONTENTS_BYTES_MAX: Final = 16 * 1024 * 1024
 """Memory for the contents that stay read. The result of a change is often the base of the next."""
-_READ_BYTES: Final = 60
-"""The memory for a character that was read by key."""
 _AnyQuestion = (
     messages.ListKeys
     | messages.TraceKeys
@@ -77,7 +77,7 @@ def _read_stems(
 
 def _weigh(stored: StoredContent, known: frozenset[str], content: KeyedContent | None) -> int:
     read_count = len(stored.content) - sum(end - start for start, end in content.skipped) if content else 0
-    return _READ_BYTES * read_count + 3 * len(stored.content) + sum(map(len, known))
+    return READ_BYTES * read_count + 3 * len(stored.content) + sum(map(len, known))
 
 
 def _list_keys(asked: messages.ListKeys) -> messages.Listed:
@@ -102,7 +102,19 @@ def _list_suspects(asked: Question, one: Stored | None, other: Stored | None) ->
     return one and other and find_index(*_open(asked, one)).find_changed(find_index(*_open(asked, other)))
 
 
+def _has_secret(stored: StoredContent, format: str, known: frozenset[str], spans: list[Span]) -> bool:
+    secrets = read_secrets(stored.content.removeprefix(BOM), format, known) if spans else ()
+    following = ((bisect_right(secrets, start, key=lambda each: each.end), end) for start, end in spans)
+    return any(at < len(secrets) and secrets[at].start < end for at, end in following)
+
+
 def _name_changes(asked: messages.NameChanges) -> messages.Named:
+    versions = [_open(asked, each) for each in (asked.old, asked.new)]
+    earlier, later = (find_index(*each) for each in versions)
+    if versions[0][1] == versions[1][1] and (found := later.find_new_values(earlier)):
+        keys, places = found
+        if not any(_has_secret(*it, asked.known, spans) for it, spans in zip(versions, places, strict=True)):
+            return messages.Named(keys[: asked.count_max], len(keys))
     suspects = _list_suspects(asked, asked.old, asked.new)
     old, new = _read(asked, asked.old, suspects), _read(asked, asked.new, suspects)
     keys = new.list_changed(old)

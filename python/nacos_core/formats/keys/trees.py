@@ -26,7 +26,7 @@ from nacos_core.formats.keys.tree_edits import Step, TreeEditor, TreePart, remov
 from nacos_core.formats.keys.tree_items import BlockItems, FlowItems
 from nacos_core.formats.keys.typed import FALSE_WORDS, TRUE_WORDS
 from nacos_core.formats.tree import Node, Spend, Tolerance, spend_nothing
-from nacos_core.formats.yaml_types import type_of
+from nacos_core.formats.yaml_types import is_merge, type_of
 from nacos_core.results.keys import KeyType
 
 EXPANDED_CHARACTERS_MAX: Final = 8 * 1024 * 1024
@@ -253,7 +253,7 @@ class YamlOutline(Outline[TreePart]):
         for key, value in mapping.pairs:
             if key.kind != "scalar":
                 raise Uncertain("one of its keys is no text")
-            if type_of(key) == "merge":
+            if is_merge(key):
                 merged += value.children if value.kind == "list" else [value]
             elif key.text in pairs:
                 raise Uncertain("one of its sections has a key twice")

@@ -17,7 +17,7 @@ from nacos_core.formats.parse_errors import Malformed, explain_repeated
 from nacos_core.formats.pieces import cut
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml
-from nacos_core.formats.yaml_types import type_of
+from nacos_core.formats.yaml_types import is_merge, type_of
 
 _UNKNOWN_TAG: Final = "unknown tag; put a value that begins with ! in quotes"
 _OTHER_TYPE: Final = "the value does not fit its type; put a text in quotes"
@@ -165,7 +165,7 @@ class _Document:
         merged: dict[tuple[int, bool], _Entry] = {}
         has_values = type_of(node) == "map"
         for key, value in _list_pairs(node):
-            if type_of(key) == "merge":
+            if is_merge(key):
                 for entry in self._merge(value):
                     merged.setdefault((self.build(entry.key), entry.is_inline), entry)
                 continue
@@ -187,7 +187,7 @@ class _Document:
                 yield from self._entries[source]
                 continue
             for key, each in _list_pairs(source):
-                yield from self._merge(each) if type_of(key) == "merge" else [_Entry(key, each, is_inline=True)]
+                yield from self._merge(each) if is_merge(key) else [_Entry(key, each, is_inline=True)]
 
     def _read_pairs(self, node: Node) -> list[_Entry]:
         entries = []
