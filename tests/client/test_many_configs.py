@@ -4,10 +4,14 @@ from collections.abc import Iterator
 
 import pytest
 
-from nacos_core import ConfigRefused, connect
+from nacos_core import ConfigRefused, ServerRefused, connect
 from nacos_core.client.administration import contents
+from nacos_core.features.config.api import contents as contents_api
+from nacos_core.features.config.tasks import syntax
+from nacos_core.features.config.tasks.validation import SchemaProcess
 from support import stopped
 from support.migration_sides import treat_as_nacos
+from support.node_thread import NodeThread
 
 COUNT = 60
 
@@ -90,3 +94,36 @@ def test_apply_to_nacos_trusts_listed_digests_and_notices_a_later_change(server,
             client.config.apply(tmp_path, confirm=change_another, force=True)
         client.config.apply(tmp_path, force=True)
         assert not client.config.plan(tmp_path).changes
+
+
+def test_revealing_export_is_audited_in_pages(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(contents_api, "_SEARCHED_PAGE_BYTES", 300)
+    noted: list[str] = []
+    monkeypatch.setattr(contents_api, "note_reveal", lambda call, key, detail: noted.append(key[2] + detail))
+    with stopped.server() as server, connect(server.url) as client:
+        for number in range(COUNT):
+            server.config.publish(f"{number:02}.yaml", f"{'port' if number % 9 else 'password'}: hunter{number}\n")
+        before = len(server.requests)
+        client.config.export_folder(tmp_path, reveal=True)
+        assert len(server.requests) - before < 25
+    assert sorted(noted) == [f"{number:02}.yaml" for number in range(0, COUNT, 9)]
+
+
+def test_apply_checks_each_content_once_on_the_node(tmp_path, monkeypatch) -> None:
+    checked: list[bytes] = []
+    find_verdict, check = syntax.find_verdict, SchemaProcess.check
+    monkeypatch.setattr(syntax, "find_verdict", lambda *it: checked.append(it[2]) or find_verdict(*it))
+    monkeypatch.setattr(SchemaProcess, "check", lambda own, it: checked.append(it.content) or check(own, it))
+    (folder := tmp_path / "git/configs").mkdir(parents=True)
+    for number in range(COUNT):
+        (folder / f"{number:02}.yaml").write_text(f"port: {number}\n")
+    with (
+        NodeThread(tmp_path / "data", "--config-validation", "error") as node,
+        connect(f"127.0.0.1:{node.port}", request_timeout_seconds=60) as client,
+    ):
+        client.config.apply(folder.parent)
+        assert (len(checked), client.config.get("07.yaml").content) == (COUNT, "port: 7\n")
+        for attributes in ({"type": "json"}, {"type": "yaml", "schema": '{"required": ["host"]}'}):
+            for _ in range(2):  # a verdict counts for no other type or schema, and a refusal stays one
+                with pytest.raises(ServerRefused, match=r"not json|its schema"):
+                    client.config.publish("other", "port: 7\n", **attributes)

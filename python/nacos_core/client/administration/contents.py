@@ -26,7 +26,9 @@ async def read_pages(admin: AdminApi, namespace: str, **filters: str) -> AsyncGe
         yield configs, 0 if first is None else page["totalCount"] - first
 
 
-async def read_most(admin: AdminApi, namespace: str, names: Collection[Name]) -> dict[Name, dict[str, Any]]:
+async def read_most(
+    admin: AdminApi, namespace: str, names: Collection[Name], **options: str
+) -> dict[Name, dict[str, Any]]:
     """Return the current versions of these configurations, as far as pages are quicker than single requests.
 
     The caller reads the others one by one. So nothing is lost if a change shifts the rows between two pages.
@@ -35,7 +37,8 @@ async def read_most(admin: AdminApi, namespace: str, names: Collection[Name]) ->
     wanted = set(names)
     if len(wanted) >= WANTED_COUNT_MIN:
         groups = {group for group, _ in wanted}
-        async with aclosing(read_pages(admin, namespace, groupName="" if len(groups) > 1 else groups.pop())) as pages:
+        group = "" if len(groups) > 1 else groups.pop()
+        async with aclosing(read_pages(admin, namespace, groupName=group, **options)) as pages:
             async for configs, rest_count in pages:
                 found |= {name: configs[name]["version"] for name in wanted & configs.keys()}
                 if rest_count > (len(wanted) - len(found)) * _CONFIGS_PER_REQUEST:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 
+from nacos_core.client.administration.contents import read_most
 from nacos_core.client.administration.folders import checkout, drift, exports, line_ends, plan
 from nacos_core.client.administration.folders.plan import Current
 from nacos_core.client.administration.folders.values import find_secret_texts, name_some, to_seed
@@ -205,9 +206,10 @@ def _find_files_with_passwords(folder: SeedFolder, read: _Read) -> Iterator[str]
 
 async def _record_reveal(server: AnyServer, read: _Read) -> None:
     """The contents are here already, but the audit log must name those with passwords."""
-    if server.is_own:
-        keys = (key for current in read.configs.values() for key in current)
-        await server.admin.read_many(plan.VERSION_PATH, [plan.query_of(key) | {"secrets": "reveal"} for key in keys])
+    for namespace, keys in read.configs.items() if server.is_own else ():
+        paged = await read_most(server.admin, namespace, [key[1:] for key in keys], secrets="reveal")
+        rest = [plan.query_of(key) | {"secrets": "reveal"} for key in keys if key[1:] not in paged]
+        await server.admin.read_many(plan.VERSION_PATH, rest)
 
 
 def write_new_folder(root: Path, configs: dict[Key, Config], values: dict[ValueKey, SeedValue]) -> bool:

@@ -33,6 +33,8 @@ from nacos_core.server.scans import find_readable_ids
 
 _PAGE_COUNT: Final = 200
 _PAGE_BYTES: Final = 4 * 1024 * 1024
+_SEARCHED_PAGE_BYTES: Final = 256 * 1024
+"""The search for secrets takes about a second for each MB, and must end before the client's timeout."""
 _CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 
 
@@ -103,18 +105,19 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
     found = FoundContents(search.total_count, [], None)
     bytes_count = 0
     for *key, config in search.found():
-        if bytes_count > _PAGE_BYTES:
+        if bytes_count > (_SEARCHED_PAGE_BYTES if asked.secrets else _PAGE_BYTES):
             break
         bytes_count += len(config.content)
         found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
     if asked.secrets:
+        detail = "search" if asked.name or asked.content else ""
         for each in found.configs:
             known = find_known_secrets(call, each.namespace_id)
             places = await call.compute(len(each.version.content), _locate_secrets, each, known)
             if asked.secrets == "hide":
                 each.secrets = places
             elif places:
-                note_reveal(call, (each.namespace_id, each.group_name, each.data_id), "search")
+                note_reveal(call, (each.namespace_id, each.group_name, each.data_id), detail)
     next = asked.first + len(found.configs)
     if next < search.total_count and next > asked.first:
         found.next = next

@@ -4,6 +4,7 @@ A running application often ignores such a version and stays healthy. Its next s
 """
 
 from collections.abc import AsyncIterator
+from functools import partial
 from typing import NamedTuple
 
 import trio
@@ -13,7 +14,7 @@ from nacos_core.common.objections import Objection
 from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
-from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator
+from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator, Verdict
 from nacos_core.features.values.filling import Filler
 from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
@@ -84,9 +85,13 @@ class SyntaxCheck:
         old, new = seen.decode(), subject.content.decode()
         return await self._context.background.compute(len(old) + len(new), find_slip, subject.type, old, new)
 
-    async def _inspect(self, subject: Subject, deadline: float) -> tuple[str, str]:
+    async def _inspect(self, subject: Subject, deadline: float) -> Verdict:
+        return await self._context.own(ContentValidator).check_once(subject, partial(self._check, deadline))
+
+    async def _check(self, deadline: float, subject: Subject) -> Verdict:
         if subject.is_small:  # it takes milliseconds, and the start of a process may take seconds on a busy machine
             content = subject.content
-            return await self._context.background.compute(len(content), find_verdict, subject.type, "", content)
+            verdict, why = await self._context.background.compute(len(content), find_verdict, subject.type, "", content)
+            return ValidationResult(verdict), why
         found = await self._context.own(ContentValidator).inspect(subject, max(deadline - trio.current_time(), 0))
         return found or (ValidationResult.UNKNOWN, "the check has not ended in time")

@@ -9,6 +9,7 @@ import logging
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from hashlib import sha256
 from importlib.util import find_spec
 from typing import Final
 
@@ -26,7 +27,14 @@ from nacos_core.features.config.subjects import plan_check
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
-from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, is_schema
+from nacos_core.formats.validation.schema import (
+    DOCUMENT_TYPES,
+    VALIDATION_SLOW_BYTES_MAX,
+    Subject,
+    ValidationResult,
+    build_refusal,
+    is_schema,
+)
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 from nacos_core.server.writes import Request, Write
@@ -42,13 +50,15 @@ CHECKS_WAITING_COUNT_MAX: Final = 1024
 """Contents that wait for validation."""
 CHECKS_WAITING_BYTES_MAX: Final = 64 * 1024 * 1024
 """Total size of contents that wait for validation. A single content may be larger."""
-
+FITTING_COUNT_MAX: Final = 16_384
+"""Contents that are remembered as valid. Each takes about 130 bytes."""
 
 _logger = logging.getLogger(__name__)
 
 _STOPPING: Final = "the node is stopping"
 _LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
 
+Verdict = tuple[ValidationResult, str]
 Done = Callable[[NacosCoreError | None], None]
 Check = Callable[["SchemaProcess"], Awaitable[NacosCoreError | None]]
 
@@ -59,7 +69,7 @@ class SchemaProcess(KeptProcess):
     def __init__(self, open_process: OpenProcess) -> None:
         super().__init__(protocol.load_program(), open_process, protocol.SCHEMA_CPU_SECONDS)
 
-    async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
+    async def check(self, subject: Subject) -> Verdict:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
             return ValidationResult.SCHEMA, _LIBRARY_MISSING
@@ -102,6 +112,20 @@ class ContentValidator:
         self._process_events = process_events
         self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
         self._is_stopped = False
+        self._fitting: set[bytes] = set()
+        """Digests of valid contents. A forecast, the objections and this stage all ask about the same ones."""
+
+    async def check_once(self, subject: Subject, check: Callable[[Subject], Awaitable[Verdict]]) -> Verdict:
+        """Return the verdict of ``check``, unless the content is known to fit its type and has no schema."""
+        if subject.schema or len(subject.content) > VALIDATION_SLOW_BYTES_MAX:  # a digest would delay other requests
+            return await check(subject)
+        digest = sha256(f"{subject.type}:".encode() + subject.content).digest()
+        verdict = (ValidationResult.FITS, "") if digest in self._fitting else await check(subject)
+        if verdict[0] is ValidationResult.FITS:
+            if len(self._fitting) >= FITTING_COUNT_MAX:
+                self._fitting.clear()
+            self._fitting.add(digest)
+        return verdict
 
     def check(self, write: Write) -> bool:
         """Hold a write until its contents are checked. An invalid one ends it with ``ConfigRefused``.
@@ -166,10 +190,10 @@ class ContentValidator:
             filler = find_filler(write.command, self._state)
             yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
 
-    async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str] | None:
+    async def inspect(self, subject: Subject, seconds: float) -> Verdict | None:
         """Return the verdict on a content, or None after ``seconds``."""
         waiting = [subject]
-        result: tuple[ValidationResult, str] | None = None
+        result: Verdict | None = None
 
         async def check(process: SchemaProcess) -> None:
             nonlocal result
@@ -234,7 +258,8 @@ class ContentValidator:
         if subject is None:  # the configuration has changed in the meantime
             return None
         too_long = subject.too_long
-        verdict, why = await process.check(subject if too_long is None else msgspec.structs.replace(subject, type=""))
+        checked = subject if too_long is None else msgspec.structs.replace(subject, type="")
+        verdict, why = await self.check_once(checked, process.check)
         if verdict is ValidationResult.FITS and too_long is not None:
             verdict, why = ValidationResult.UNKNOWN, too_long
         if verdict is ValidationResult.FITS and subject.evading_type:
