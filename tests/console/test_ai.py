@@ -9,6 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from console.conftest import OpenView, accessibility_errors
+from features.ai.wire.test_mcp_over_http import Registry, local
 from nacos_core.domain.ai import archives
 from support.ai_samples import REMOTE_SERVER
 from support.node_process import NodeProcess
@@ -116,3 +117,31 @@ def test_menu_has_no_registry_if_it_is_off(open_view: OpenView, without_registry
     page.get_by_role("button", name="Other pages").click()
     expect(page.get_by_role("link", name="Locks")).to_be_visible()
     expect(page.get_by_text("AI registry")).to_have_count(0)
+
+
+def test_mcp_dialogs_move_latest_as_they_say(node: NodeProcess, open_view: OpenView) -> None:
+    registry, resources = Registry(node.port), {"resources": [{"uri": "file:///a", "name": "a"}]}
+    registry.call("POST", serverSpecification=local("files"), resourceSpecification=resources)
+    registry.call("PUT", serverSpecification=local("files", "2.0.0"))
+    page = open_view(f"ai-resource?namespace={registry.namespace}&kind=mcp&name=files&version=1.0.0")
+    dialog = page.get_by_role("dialog")
+    page.get_by_role("button", name="Change").click()
+    dialog.get_by_label("Version", exact=True).fill("1.0.1")
+    with page.expect_response(lambda each: "latest=true" in (each.request.post_data or "")):
+        dialog.get_by_label("instead of 2.0.0").check()
+    registry.call("PUT", serverSpecification=local("files", "3.0.0"))
+    dialog.get_by_role("button", name="Publish").click()
+    expect(dialog.get_by_label("instead of 3.0.0")).not_to_be_checked()
+    dialog.get_by_role("button", name="Publish").click()
+    expect(dialog).to_have_count(0)
+    expect(page.get_by_label("Version", exact=True)).to_have_value("1.0.1")
+    assert registry.call("GET", mcpName="files")["version"] == "3.0.0"
+    assert registry.call("GET", mcpName="files", version="1.0.1")["resourceSpec"] == resources
+
+    page.get_by_label("Version", exact=True).select_option("3.0.0")
+    expect(page.get_by_label("Version", exact=True)).to_have_value("3.0.0")
+    page.reload()
+    page.get_by_role("button", name="Take offline").click()
+    expect(dialog).to_contain_text("1.0.1 becomes the latest instead")
+    page.goto(f"http://{node.address}/nacos/ui/changes?namespace={registry.namespace}")
+    expect(page.get_by_text("files", exact=True)).to_have_count(4)

@@ -7,17 +7,19 @@ from contextlib import ExitStack
 import pytest
 from playwright.sync_api import expect
 
+import nacos_core
 from console.applications import Applications
 from console.conftest import accessibility_errors
 from console.test_overview import WELL, lines
 from console.test_review import log_in
 from console.test_services import register
 from features.config.wire.test_console_configs import md5
+from nacos_core.cli.changes.rows import describe_returned
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.cluster_process import ClusterProcess
 from support.node_process import NodeProcess
 from support.patience import wait_until
-from support.reviews import User, id_of
+from support.reviews import REQUEST, User, id_of
 from support.wire import phrases
 from support.wire.client import GrpcConnection
 
@@ -255,3 +257,46 @@ def test_mistake_in_a_form_gets_a_plain_sentence(open_view, path, button, fields
         page.get_by_role("dialog").get_by_label(label, exact=True).fill(text)
     page.keyboard.press("Enter")
     expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(sentence)
+
+
+def test_aborted_rollout_counts_the_clients_of_a_gray_release(node, open_view) -> None:
+    user = User(node.port, "")
+    key = add_config(user)
+    with ExitStack() as stack, nacos_core.connect(node.address, namespace=key["namespaceId"]) as client:
+        (listener,) = connect(stack, node, key, 1)
+        id = user.do("POST", ROLLOUT, **key, content=NEW, pauseSeconds=600)["changeId"]
+        client.gray.start("a.yaml", "port: 3\n", group="G", percent=100, force=True)
+        listen(listener, key, "port: 3\n")
+        user.do("POST", f"{ROLLOUT}/abort", **key)
+        page = open_view(f"change?id={id}")
+        expect(page.get_by_role("article")).to_contain_text("0 of 1 client has the old content again.1 has a gray")
+        shown = describe_returned(client.changes.get(id).returned)
+        assert shown == "0 of 1 have the old content again; with a gray release: 1"
+
+
+def test_request_follows_its_renewal_and_an_open_dialog_does_not(guarded, accounts, open_view) -> None:
+    admin, name = User(guarded.port, accounts.token), phrases.unique("ann")
+    key = add_config(admin)
+    ann = User(guarded.port, accounts.add(name, **{key["namespaceId"]: "rw"}))
+    id = ann.request(NEW, **key)
+    admin.publish("port: 3\n", **key)
+    page = open_view(f"review?id={id}", guarded)
+    log_in(page, "nacos", ADMINISTRATOR_PASSWORD)
+    approve, dialog = page.get_by_role("button", name="Approve"), page.get_by_role("dialog")
+    expect(approve).to_be_disabled()
+    ann.do("PUT", REQUEST, id=id, revision=1, renew="true")
+    expect(page.locator("pre")).to_contain_text("-port: 3")
+    approve.click()
+    ann.request("port: 4\n", **key, reviewId=id)
+    expect(page.locator("pre")).to_contain_text("+port: 4")
+    expect(page.get_by_text("Read revision 3 before you decide")).to_be_visible()
+    dialog.get_by_role("button", name="Approve").click()
+    expect(dialog.get_by_role("button", name="Approve")).to_be_disabled()
+    assert ann.state(id) == "open"
+
+    admin.do("PUT", "/nacos/v3/admin/review/protection", namespaceId=key["namespaceId"])
+    page.goto(f"http://{guarded.address}/nacos/ui/config?namespace={key['namespaceId']}&group=G&name=a.yaml")
+    page.get_by_label("Content", exact=True).click()
+    page.keyboard.type("x: 1")
+    page.get_by_role("button", name="Review and publish").click()
+    expect(dialog).to_contain_text("is open too")  # before any button is pressed

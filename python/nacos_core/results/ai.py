@@ -61,6 +61,8 @@ class AiResource(AiSummary):
 
     grants: dict[str, str]
     versions: list[AiVersion]
+    next_latest: str | None = None
+    """The version that becomes the latest if the present one goes offline or is deleted."""
 
 
 class AiFile(msgspec.Struct):

@@ -58,6 +58,8 @@ class ChangedItem(msgspec.Struct, rename="camel"):
     event_id: int
     """Its event in the history; 0 if there is none."""
     instance: ChangedInstance | None
+    server_name: str = ""
+    """The name of the MCP server that the configuration belongs to."""
     keys: list[str] = []
     """The first keys of a changed configuration whose values differ, with secrets masked."""
     keys_count: int | None = None
@@ -118,6 +120,10 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     clients: ChangeClients | None
     """Null if it is the current version of no configuration that the user may read."""
     reason_parts: list[ReasonPart] = []
+    revision: int | None = None
+    """That of its pending request."""
+    server_name: str = ""
+    """The name of an MCP server, if all items are configurations of it."""
 
     changed_at = Time("time")
     at = OptionalTime("due_time")
@@ -158,6 +164,8 @@ class ReturnedClients(msgspec.Struct, rename="camel"):
     lacking: list[str]
     """The first of their addresses."""
     silent_member_count: int
+    gray_count: int = 0
+    """Those that have a gray release instead. They are not among the lacking ones."""
 
 
 class ChangeDetails(msgspec.Struct):

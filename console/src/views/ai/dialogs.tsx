@@ -16,8 +16,9 @@ export interface ChangeProps {
 
 /** Return whether a version is to become the latest, and the field for that choice. The first one always does. */
 export function useLatest({ latest }: Resource, isOnAtFirst: boolean) {
-  const [isOn, setIsOn] = useState(isOnAtFirst);
-  return { isOn: isOn || !latest, field: latest ? <Checkbox label={t("makeLatest", { version: latest })} isChecked={isOn} onChange={setIsOn} /> : undefined };
+  const [replaced, setReplaced] = useState(isOnAtFirst ? latest : null); // the choice ends if another version becomes the latest
+  const isOn = !latest || replaced === latest;
+  return { isOn, field: latest ? <Checkbox label={t("makeLatest", { version: latest })} isChecked={isOn} onChange={(is) => setReplaced(is ? latest : null)} /> : undefined };
 }
 
 /** Published versions never change, so the edited files replace the draft or become a new version. */

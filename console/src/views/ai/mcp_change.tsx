@@ -17,7 +17,8 @@ function specificationOf(server: ServerDetail) {
   return kept;
 }
 
-export function ChangeServer({ resource, server, onClose, onDone }: ChangeProps & { server: ServerDetail }) {
+export function ChangeServer({ resource, reload, onClose, onDone, ...first }: ChangeProps & { server: ServerDetail; reload: () => void }) {
+  const [server] = useState(first.server); // the page behind the dialog follows the latest version
   const isLocal = server.protocol === STDIO;
   const [version, setVersion] = useState("");
   const [description, setDescription] = useState(server.description ?? "");
@@ -35,6 +36,7 @@ export function ChangeServer({ resource, server, onClose, onDone }: ChangeProps 
       toolSpecification: tools,
       ...(Boolean(server.resourceSpec) && { resourceSpecification: JSON.stringify(server.resourceSpec) }),
       latest: latest.isOn,
+      seenLatest: resource.latest ?? "",
       ...(!isLocal && { endpointSpecification: JSON.stringify({ type: "REF", data: server.remoteServerConfig?.serviceRef }) }),
     });
   };
@@ -47,6 +49,7 @@ export function ChangeServer({ resource, server, onClose, onDone }: ChangeProps 
       write={version && isJson(tools) && isJson(command) ? publishing() : undefined}
       action={t("publish")}
       onDone={() => onDone(version)}
+      onOutdated={reload}
       onClose={onClose}
     >
       <div class="form">

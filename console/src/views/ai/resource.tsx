@@ -124,7 +124,7 @@ function Details({ resource, content, server, reload }: Awaited<ReturnType<typeo
       {dialog === "files" &&
         content &&
         (server && content.status === "online" ? (
-          <ChangeServer resource={resource} server={server} {...change} />
+          <ChangeServer resource={resource} server={server} reload={reload} {...change} />
         ) : (
           <ChangeFiles resource={resource} content={content} {...change} />
         ))}
@@ -146,8 +146,9 @@ function VersionBar({ resource, content, onChange, reload }: BarProps) {
   const action = t(isOnline ? "takeOffline" : "putOnline");
   const [isSwitching, setIsSwitching] = useState(false);
   const latest = useLatest(resource, status === "draft");
+  const move = version === resource.latest && <p class="notice">{resource.nextLatest ? t("latestMoves", { version: resource.nextLatest }) : t("latestEnds")}</p>;
   const remove = async () => {
-    const texts = { title: t("removeTitle", { name }), children: t("removeVersionText"), action: t("remove") };
+    const texts = { title: t("removeTitle", { name }), children: [t("removeVersionText"), move], action: t("remove") };
     const removal = write.delete(RESOURCE, { ...asRead(resource), version });
     if (await confirmWrite({ ...texts, namespace: resource.namespaceId, write: removal, isDangerous: true })) {
       toast(t("removed", { name }));
@@ -190,6 +191,7 @@ function VersionBar({ resource, content, onChange, reload }: BarProps) {
           onClose={close}
         >
           {isOnline ? t("offlineText") : (latest.field ?? t("onlineText"))}
+          {move}
         </WriteDialog>
       )}
     </div>

@@ -42,7 +42,7 @@ export function keyOf({ namespaceId, resourceType, name }: Key): Key {
 
 /** Return the key for a write, which is refused if the resource has changed since it was loaded. */
 export function asRead(resource: Resource) {
-  return { ...keyOf(resource), updateTime: resource.updateTime };
+  return { ...keyOf(resource), updateTime: resource.updateTime, seenLatest: resource.latest ?? "" };
 }
 
 /** Load a version. The node stores the documents of MCP servers and agents in one line, so they are indented here. */

@@ -42,6 +42,8 @@ export const t = textsOf({
   labels: ["Labels", "版本标签"],
   labelsHelp: ["Such as stable=1.0.0, latest=1.2.0", "例如 stable=1.0.0, latest=1.2.0"],
   latest: ["Latest", "最新版本"],
+  latestEnds: ["No other version is online, so applications get none.", "没有其他在线版本，应用将无法获取任何版本。"],
+  latestMoves: ["This is the latest version. {version} becomes the latest instead.", "这是最新版本。{version} 将取代它成为最新版本。"],
   makeLatest: ["Make it the latest version, instead of {version}", "将其设为最新版本，取代 {version}"],
   mcp: ["MCP server", "MCP 服务器"],
   message: ["Message", "说明"],

@@ -65,9 +65,9 @@ export function kindOf({ kind, undoesId }: Change): string {
   return t(undoesId ? "undo" : KINDS[kind]);
 }
 
-export function namesOf({ items: [first], itemsCount }: Change): string {
-  const name = first?.instance ? `${first.name} ${first.instance.ip}:${first.instance.port}` : (first?.name ?? "");
-  return itemsCount > 1 ? t("andMore", { name, count: itemsCount - 1 }) : name;
+export function namesOf({ items: [first], itemsCount, serverName }: Change): string {
+  const name = first?.instance ? `${first.name} ${first.instance.ip}:${first.instance.port}` : first?.serverName || (first?.name ?? "");
+  return itemsCount > 1 && !serverName ? t("andMore", { name, count: itemsCount - 1 }) : name;
 }
 
 export function countsOf({ createdCount, changedCount, removedCount, filledCount }: Change): string {

@@ -50,11 +50,11 @@ interface EntryProps {
 
 function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
   const [isOpen, setIsOpen] = useState(isOpenAtFirst);
-  const { type, namespaceId, groupName, name } = item;
+  const { type, namespaceId, groupName, name, serverName } = item;
   return (
     <details class="change-item" open={isOpen} onToggle={(event) => setIsOpen(event.currentTarget.open)}>
       <summary>
-        <strong>{name}</strong> <span class="muted">{[hasNamespace && namespaceId, groupName].filter(Boolean).join(" / ")}</span>{" "}
+        <strong>{serverName || name}</strong> <span class="muted">{[hasNamespace && namespaceId, groupName, serverName && name].filter(Boolean).join(" / ")}</span>{" "}
         {type === "value" && <span class="tag">{t("value")}</span>} <Operation change={item} /> <ChangedKeys of={item} />
       </summary>
       {isOpen && (

@@ -1,4 +1,4 @@
-/** One request with its difference. Its state follows. An approval is for the revision that the user has read. */
+/** One request with its difference. The page follows it. An approval is for the revision at which its dialog has opened. */
 
 import { useEffect, useState } from "preact/hooks";
 import { href, open } from "../../address";
@@ -15,6 +15,7 @@ import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
 import { CHANGE } from "../changes/changes";
 import { State } from "../changes/tags";
+import { ContentNotice } from "../configs/notices";
 import { HiddenNotice } from "../gray/notice";
 import { ForecastNotice, useForecast } from "../meetings/forecast";
 import { WriteDialog, writeAtOnce } from "../publish/dialog";
@@ -76,13 +77,13 @@ export function RequestDifferences({ id, hasSummary = false }: { id: number; has
 
 function Summary({ shown: { request, changes, notes, whyNotReviewer, plan }, reload }: { shown: Shown; reload: () => void }) {
   const change = useData((signal) => api.get(CHANGE, { id: request.changeId }, signal), [request], { refreshSeconds: 2 }).data?.change;
-  // A new revision of a pending request must not replace the difference that the user is reading.
-  const isOver = change && change.state !== request.state && ["draft", "open", "scheduled"].includes(request.state);
-  useEffect(() => void ((isOver || (change?.isStale && !request.isStale)) && reload()), [change?.state, change?.isStale]);
   const [step, setStep] = useState<Step>();
-  const { id, state, isStale } = request;
+  const { id, state, isStale, revision } = request;
   const isOwn = request.author === session.value?.username;
   const isPending = ["draft", "open", "scheduled"].includes(state);
+  const isBehind = change && isPending && (change.state !== state || change.isStale !== isStale || change.revision !== revision);
+  useEffect(() => void (isBehind && reload()), [change?.state, change?.isStale, change?.revision]);
+  const [firstRevision] = useState(revision);
   const isOfResource = changes.some((each) => each.resourceType);
   const revising = (fields: { renew?: boolean; draft?: boolean }) => write.put(PATH, { id, revision: request.revision, ...fields });
   const revise = (action: string, fields: Parameters<typeof revising>[0]) =>
@@ -127,6 +128,7 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer, plan }, rel
         )}
       </header>
       <p class="review-message">{request.message}</p>
+      {isPending && !isOwn && revision !== firstRevision && <ContentNotice error={t("revised", { author: request.author, revision })} />}
       {renewal.error && <ForecastNotice error={renewal.error} />}
       {isStale && !renewal.error && <div class="notice">{t(isOfResource ? "staleResourceText" : "staleText", { author: request.author })}</div>}
       {state === "open" && whyNotReviewer && !isStale && (

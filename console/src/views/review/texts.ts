@@ -29,6 +29,7 @@ export const t = textsOf({
   resource: ["AI registry", "AI 注册中心"],
   reveal: ["Reveal secrets", "显示敏感值"],
   reviewer: ["Decided by", "处理人"],
+  revised: ["{author} has changed this request since you opened it. Read revision {revision} before you decide.", "在您打开此页面后，{author} 修改了此申请。请先阅读修订版本 {revision} 再做决定。"],
   revision: ["Revision", "修订号"],
   rollback: ["Rollback", "回滚"],
   schedule: ["Set time", "设置时间"],

@@ -32,11 +32,12 @@ export function RolloutCard({ change, returned = null, reload }: Props) {
 }
 
 /** The clients as they are now, after a rollout that has ended without effect. */
-function Returned({ count, lackingCount, lacking, silentMemberCount }: NonNullable<Details["returned"]>) {
+function Returned({ count, grayCount = 0, lackingCount, lacking, silentMemberCount }: NonNullable<Details["returned"]>) {
   const addresses = lacking.join(", ") + (lackingCount > lacking.length ? " …" : "");
   return (
     <p class="rollout-line">
-      <strong>{count ? t("returned", { returned: count - lackingCount, count }) : t("noListener")}</strong>
+      <strong>{count ? t("returned", { returned: count - lackingCount - grayCount, count }) : t("noListener")}</strong>
+      {grayCount > 0 && <span class="tag warn">{t("grayCount", { count: grayCount })}</span>}
       {lackingCount > 0 && <span class="notice">{t("lacking", { addresses })}</span>}
       {silentMemberCount > 0 && <span class="tag warn">{t("silentCount", { count: silentMemberCount })}</span>}
     </p>

@@ -16,6 +16,7 @@ export const t = textsOf({
   failingCount: ["{count} with a failing health path", "{count} 个健康检查失败"],
   goneCount: ["{count} disconnected", "{count} 个已断开"],
   good: ["Passed", "通过"],
+  grayCount: ["{count} {has|have} a gray release", "{count} 个使用灰度发布"],
   health: ["Health path", "健康检查路径"],
   instancesCount: ["{count} {instance|instances}", "{count} 个实例"],
   interruptedCount: ["{count} reconnected", "{count} 个曾重连"],

@@ -166,8 +166,8 @@ function Configs({ preview }: { preview: Preview }) {
             {t("compare")}
           </button>
         ) : (
-          <span class="error" title={explain(row)}>
-            {explain(row)}
+          <span class={row.state === "refused" ? "error" : "muted"} title={explain(row)}>
+            {explain(row) || row.differences?.join(", ")}
           </span>
         ),
     },

@@ -35,8 +35,11 @@ def describe_people(change: ChangeRow) -> str:
 
 def describe_change(change: ChangeRow) -> str:
     """Return what a change does, and its state unless it is done."""
-    text, names = describe_item(change.items[0]), and_more(change.items[0].name, change.items_count)
-    if change.items_count > 1:
+    first = change.items[0]
+    text, names = describe_item(first), and_more(first.server_name or first.name, change.items_count)
+    if change.server_name:
+        text = names = f"MCP server {change.server_name}"
+    elif change.items_count > 1:
         counts = {"created": change.created_count, "changed": change.changed_count, "removed": change.removed_count}
         text = f"{names}: {', '.join(f'{count} {name}' for name, count in counts.items() if count)}"
     if change.kind in ("import", "clone"):
@@ -76,8 +79,10 @@ def describe_returned(clients: ReturnedClients | None) -> str:
     if clients is None:
         return ""
     count, silent_count = clients.count, clients.silent_member_count
-    first = f"{count - clients.lacking_count} of {count} have the old content again" if count else "no listeners"
+    returned_count = count - clients.lacking_count - clients.gray_count
+    first = f"{returned_count} of {count} have the old content again" if count else "no listeners"
     rest = (
+        clients.gray_count and f"with a gray release: {clients.gray_count}",
         clients.lacking and f"without it: {', '.join(clients.lacking)}",
         silent_count and f"members without an answer: {silent_count}",
     )

@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING
 
+from nacos_core.domain.ai.rules import VERSIONS_GROUP
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.edits import ConfigEdit, OfConfig, check_fillings
@@ -32,6 +33,13 @@ class Transaction(OfConfig, frozen=True, tag="transaction"):
 
     def parts(self, state: StateMachine) -> Parts:
         return *self.publications, *self.others
+
+    def describe_in(self, state: StateMachine) -> tuple[str, str]:
+        """Name an MCP server as the other changes of the registry do. Its list of versions has the name."""
+        own = next((each for each in self.publications if each.key == self.key), state.hub.configs.get(*self.key))
+        if self.group == VERSIONS_GROUP and own is not None and own.application:
+            return f"mcp {self.namespace}/{own.application}", ""
+        return self.describe()
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         if state.hub.configs.md5(*self.key) != self.md5:

@@ -37,6 +37,15 @@ def predict_publication(old: Version | None, command: PublishConfig) -> Version:
     return build_version(command.content, old, fields)
 
 
+def list_differences(view: ConfigView, command: PublishConfig) -> list[str]:
+    """Return what a publication changes in a stored configuration: ``content``, and the names of fields."""
+    old = read_version(view)
+    assert old is not None, "it is stored"
+    new = predict_publication(old, command)
+    names = sorted({name for name, _ in old.fields.items() ^ new.fields.items()})
+    return names if old.content == new.content else ["content", *names]
+
+
 def read_version(view: ConfigView | None) -> Version | None:
     """Return a stored configuration as a version."""
     if view is None:

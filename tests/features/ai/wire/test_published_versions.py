@@ -7,6 +7,7 @@ import pytest
 
 from features.ai.wire.test_mcp_over_http import TOOLS, Registry, local
 from nacos_core import Objected, connect
+from nacos_core.cli.changes.rows import describe_change
 from support.reviews import User
 from support.wire.client import HttpAnswer, call_http
 
@@ -108,3 +109,22 @@ def test_namesake_that_hides_a_server_needs_a_confirmation(registry: Registry) -
         DROPS.replace("3.0.0", "1.0.0"),
         f"this write changes the published version 2.0.0 of the MCP server {NAME}",
     ]
+
+
+def test_latest_moves_only_from_the_version_that_was_seen(registry: Registry) -> None:
+    key = {"resourceType": "mcp", "name": NAME}
+    registry.call("PUT", serverSpecification=local(NAME, "3.0.0"))
+    assert registry.ask("PUT", serverSpecification=local(NAME, "1.0.1"), seenLatest="2.0.0").status == 409
+    offline = key | {"version": "3.0.0", "status": "offline"}
+    assert send(registry, "PUT", f"{RESOURCES}/version", **offline, seenLatest="2.0.0").status == 409
+    assert (latest(registry), send(registry, "GET", RESOURCES, **key).json["data"]["nextLatest"]) == ("3.0.0", "2.0.0")
+    send(registry, "PUT", f"{RESOURCES}/version", **offline, seenLatest="3.0.0")
+    assert latest(registry) == "2.0.0"
+
+
+def test_changes_name_the_server_also_after_its_deletion(registry: Registry) -> None:
+    with connect(f"127.0.0.1:{registry.port}", namespace=registry.namespace) as client:
+        for count in (2, 3):
+            changes = client.changes.list(namespace=registry.namespace)
+            assert [describe_change(each) for each in changes] == [f"MCP server {NAME}"] * count
+            registry.ask("DELETE", mcpName=NAME)

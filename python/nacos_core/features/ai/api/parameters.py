@@ -14,6 +14,7 @@ from nacos_core.features.ai.lifecycle import description_of
 from nacos_core.features.ai.state import Resource
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
+from nacos_core.server.forecasts import Outdated
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, text
 from nacos_core.server.response_styles import MissingParameter
@@ -91,6 +92,7 @@ def search_mode(default: str) -> bool:
 
 IS_EXACT: Final = search_mode("blur")
 VERSION: Final = text("version", "Name of the version.", strip=True)
+SEEN_LATEST: Final = text("seenLatest", "Change it only if this is still its latest version.")
 REQUIRED_VERSION: Final = text("version", "Name of the version.", strip=True, required=ALWAYS)
 LABEL: Final = text("label", "A label of the version. It counts if there is no `version`.", strip=True)
 MESSAGE: Final = text("commitMsg", "Message about the changes in this version.")
@@ -161,3 +163,9 @@ class Searched(Paged):
     def accepts(self, resource: Resource) -> bool:
         """Return whether a resource matches. For ``Target.search``."""
         return matches(resource, self.query, self.tags)
+
+
+def check_latest(resource: Resource, seen: str) -> None:
+    """Raise ``Outdated`` if the caller has named a version in ``SEEN_LATEST`` that is no longer the latest."""
+    if seen and (resource.latest is None or resource.latest.name != seen):
+        raise Outdated(f"nothing was changed, because {seen} is no longer the latest version of {resource.name}")

@@ -17,10 +17,12 @@ from nacos_core.features.ai.api.parameters import (
     LABEL,
     QUERY,
     REQUIRED_VERSION,
+    SEEN_LATEST,
     TAGS,
     VERSION,
     Paged,
     both,
+    check_latest,
     matches,
     read_json,
     read_tags,
@@ -105,6 +107,7 @@ class OneResource(Parameters):
 
 
 class ReadResource(OneResource):
+    seen_latest: str = SEEN_LATEST
     update_time: int | None = integer("updateTime", "Change it only if it still has this `updateTime`.", default=None)
 
     def guard(self, edit: Edit) -> Edit:
@@ -113,6 +116,7 @@ class ReadResource(OneResource):
         def guarded(each: Resource, actor: Actor) -> Resource | None:
             if self.update_time not in (None, each.updated_ms):
                 raise Outdated(f"nothing was changed, because {each.name} has changed since it was read")
+            check_latest(each, self.seen_latest)
             return edit(each, actor)
 
         return guarded
@@ -150,7 +154,13 @@ def _show_version(each: ResourceVersion) -> AiVersion:
 
 def _show(target: Target, resource: Resource) -> AiResource:
     summary = msgspec.structs.asdict(_summarize(target, resource))
-    return AiResource(**summary, grants=resource.grants, versions=list(map(_show_version, resource.versions)))
+    others = [each for each in resource.online if each is not resource.latest]
+    return AiResource(
+        **summary,
+        grants=resource.grants,
+        versions=list(map(_show_version, resource.versions)),
+        next_latest=target.kind.choose_latest(others).name if others else None,
+    )
 
 
 class ListedResources(Paged):

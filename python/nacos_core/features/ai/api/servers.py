@@ -12,11 +12,13 @@ from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.lifecycle import declare_lifecycle
 from nacos_core.features.ai.api.parameters import (
     REQUIRED_VERSION,
+    SEEN_LATEST,
     VERSION,
     Paged,
     Searched,
     any_of,
     both,
+    check_latest,
     named,
     search_mode,
     words,
@@ -192,6 +194,7 @@ def release_server(call: Call, asked: AddedVersion) -> Deferred:
 
 class UpdatedVersion(ReleasedVersion):
     is_latest: bool = flag("latest", "Make this version the latest (default: true).", default=True)
+    seen_latest: str = SEEN_LATEST
 
 
 @endpoint(PUT(*both("/mcp")), access="permission", response=str, statuses=(404, 409, 500), has_forecast=True)
@@ -206,6 +209,7 @@ def update_server(call: Call, asked: UpdatedVersion) -> Deferred:
     def edit(before: Resource, actor: Actor) -> Resource:
         if is_own_writer(call.request) and before.find(release.version) not in (None, before.draft):
             raise lifecycle.refuse_existing(MCP, before, release.version)  # only the tools of Nacos may change it
+        check_latest(before, asked.seen_latest)
         return servers.update(call.context.state, before, actor, release, is_latest=asked.is_latest)
 
     return server.answer_change(call, "update", edit)

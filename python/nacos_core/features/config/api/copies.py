@@ -3,6 +3,7 @@
 As in Nacos, a copy that cannot be made has status 200, and the code says why.
 """
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Final
@@ -15,6 +16,7 @@ from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import check_key
 from nacos_core.domain.namespaces import NamespaceAbsent
 from nacos_core.errors import CommandRefused, ConfigRefused, OverQuota, read_refusal
+from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.applies import write_apply
 from nacos_core.features.config.api.bulk_writes import apply_bulk, label_bulk
@@ -22,14 +24,15 @@ from nacos_core.features.config.change_sets import CHANGES_BYTES_MAX, ApplyChang
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.versions import list_differences
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.replication.proposals import Result
 from nacos_core.results.changes import BulkKind
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
-from nacos_core.server.authorization import author_of, check, check_namespace, config_reader, may_view
+from nacos_core.server.authorization import author_of, check, check_namespace, config_reader, may, may_view
 from nacos_core.server.call import Call
-from nacos_core.server.objections import is_own_writer
+from nacos_core.server.objections import is_own_writer, read_confirmed, require_confirmed
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
 from nacos_core.server.review_terms import wants_review
@@ -140,13 +143,19 @@ async def write_copies(
         if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
             await context.writes.apply_all(plan(), request, 1, objections=objections)
         await _check_together(call, plan())
+        equal_count = await _drop_equal(call, commands, whole) if policy is Policy.OVERWRITE else 0
+        if not commands:
+            require_confirmed(objections, read_confirmed(request))
+            return result
         if not _fits_one_entry(call, whole):
             objections = [*objections, _NOT_ATOMIC]
         elif await _has_effect(call, whole):  # otherwise an apply would be listed as a change
             await context.background.run_steps(whole.fill_all(context.state))
             await write_apply(call, whole, None, label=label_bulk(call, kind, asked.author), objections=objections)
             return result
-        return await copies.write(commands, policy, _Runner(call, kind, asked.author, objections), explain)
+        result = await copies.write(commands, policy, _Runner(call, kind, asked.author, objections), explain)
+        result.succ_count += equal_count
+        return result
     except (ConfigRefused, OverQuota) as error:
         raise explain(error) from None
 
@@ -171,6 +180,32 @@ async def _join(
         why = f"{first.group}/{first.data_id}{more} {'exist' if more else 'exists'} already"
         raise ConfigRefused(f"nothing was written, because {why}: choose the policy skip or overwrite")
     return whole, result
+
+
+async def _drop_equal(call: Call, commands: list[PublishConfig], whole: ApplyChanges) -> int:
+    """Remove the copies that change nothing, and return their number. They would get a new time of their change.
+
+    One stays if the user may not read it, because that would confirm a guess, or if its rollout must object.
+    """
+    context, counts, kept = call.context, Counter[Key](), list[tuple[PublishConfig, ConfigChange]]()
+
+    def add(pair: tuple[PublishConfig, ConfigChange]) -> None:
+        command, key = pair[0], pair[0].key
+        old = context.hub.configs.get(*key)
+        is_comparable = counts[key] == 1 and may(context, call.request, "r", "config", key)
+        if (
+            old is None
+            or not is_comparable
+            or list_differences(old, command)
+            or context.state[Rollouts].find_active(key)
+        ):
+            kept.append(pair)
+
+    await context.background.for_each(commands, lambda each: counts.update([each.key]))
+    await context.background.for_each(zip(commands, whole.changes, strict=True), add)
+    equal_count = len(commands) - len(kept)
+    commands[:], whole.changes[:] = [each for each, _ in kept], [each for _, each in kept]
+    return equal_count
 
 
 async def _has_effect(call: Call, whole: ApplyChanges) -> bool:

@@ -19,6 +19,7 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import check_fillings
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
+from nacos_core.features.config.versions import list_differences
 from nacos_core.formats.masking import hiding
 from nacos_core.server import responses
 from nacos_core.server.authorization import check, may
@@ -47,6 +48,8 @@ class ImportedConfig(msgspec.Struct, rename="camel"):
     """The current and the new content with masks, if they have secrets."""
     coded_reason: str = ""
     """The reason as in the header `Nacos-Reason`, if it has a code."""
+    differences: list[str] = []
+    """What changes: `content`, `type`, and the names of attributes."""
 
 
 class ImportPreview(msgspec.Struct, rename="camel"):
@@ -108,13 +111,12 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             refusals.append(str(why))
             return
         current = configs.get(*key)
-        state: State = "new" if current is None else "changed"
-        if current is not None and current.content == command.content and current.type == command.type:
-            state = "equal"
+        differences = [] if current is None else list_differences(current, command)
+        state: State = "new" if current is None else "changed" if differences else "equal"
         shown = None
-        if state == "changed" and rest_bytes > 0:
+        if "content" in differences and rest_bytes > 0:
             shown, rest_bytes = each.content, rest_bytes - len(each.content)
-        found.append(ImportedConfig(each.group, each.data_id, state, "", shown))
+        found.append(ImportedConfig(each.group, each.data_id, state, "", shown, differences=differences))
         accepted.append((found[-1], command))
         if current is not None and shown is not None:
             compared.append((found[-1], current.text, current.type, command.type))

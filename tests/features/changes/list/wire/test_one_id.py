@@ -11,6 +11,7 @@ from support.wire import phrases
 from support.wire.client import call_http
 
 ROLLOUT = "/nacos/v3/admin/cs/rollout"
+NOBODY = {"count": 0, "lackingCount": 0, "lacking": [], "silentMemberCount": 0, "grayCount": 0}
 OTHER_IDS = re.compile(r"(event|request|rollout|apply|bulk|instance)[- ]\d")
 
 
@@ -67,7 +68,7 @@ def test_aborted_rollout_speaks_of_the_old_content_only_while_it_holds(team):
     id = ann.do("POST", ROLLOUT, **KEY, content="threads: 4\n")["changeId"]
     assert show_change(ann, id)["returned"] is None
     ann.do("POST", f"{ROLLOUT}/abort", **KEY)
-    assert show_change(ann, id)["returned"] == {"count": 0, "lackingCount": 0, "lacking": [], "silentMemberCount": 0}
+    assert show_change(ann, id)["returned"] == NOBODY
     assert show_change(team.add("vera", all="v"), id)["returned"] is None
     done(ann.publish("threads: 5\n"))
     assert show_change(ann, id)["returned"] is None

@@ -2,13 +2,18 @@
 
 import json
 from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 
+from nacos_core import connect
 from nacos_core.testing import Server
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, User
+from support.cluster_process import ClusterProcess
+from support.patience import wait_until
+from support.reviews import CONFIG, KEY, MULTIPART, PROTECTION, REQUEST, Team, User, upload_of
 from support.wire.client import HttpAnswer, call_http
 
 OLD, NEW = "threads: 1\n", "threads: 2\n"
@@ -78,3 +83,70 @@ def test_only_tools_of_nacos_change_a_published_mcp_version(team: Team) -> None:
     changed = json.dumps(server | {"description": "other"})
     assert send(team.admin, "PUT", MCP, serverSpecification=changed).status == 409
     team.admin.do("PUT", MCP, serverSpecification=changed)
+
+
+def test_audit_log_names_an_mcp_server(team: Team) -> None:
+    server = {"name": "files", "protocol": "stdio", "versionDetail": {"version": "1.0.0"}}
+    team.admin.do("POST", MCP, serverSpecification=json.dumps(server))
+    team.admin.do("DELETE", MCP, mcpName="files")
+    assert team.audited("transaction") == [("nacos", "mcp public/files", "")] * 2
+
+
+def test_second_request_is_told_of_the_first(team: Team) -> None:
+    first = team.ann.show(team.ann.request(NEW))["request"]["changeId"]
+    meetings = foresee(team.bob, "POST", CONFIG, **KEY, **OPEN, content="threads: 3\n").json["data"]["meetings"]
+    assert [(each["id"], each["effect"]) for each in meetings] == [(first, "competes")]
+
+
+def test_import_writes_only_what_differs(server: Server, team: Team) -> None:
+    team.admin.do("DELETE", PROTECTION, namespaceId="prod")
+    path, place = f"{CONFIG}/import", {"namespaceId": "prod", "policy": "OVERWRITE"}
+
+    def upload(path: str, **contents: str) -> Any:
+        headers = {"accessToken": team.ann.token, "Nacos-Receipt": "0"} | MULTIPART
+        return call_http(team.ann.port, "POST", path, place, upload_of(contents), headers).json["data"]
+
+    def read_time(name: str) -> int:
+        return team.ann.do("GET", CONFIG, **KEY | {"groupName": "G", "dataId": name})["modifyTime"]
+
+    upload(path, a="1", b="1", c="1")
+    archive = team.ann.ask("GET", f"{CONFIG}/export", namespaceId="prod", groupName="G").content
+    team.ann.do("POST", CONFIG, **KEY | {"groupName": "G", "dataId": "c"}, content="1", type="json")
+    with connect(
+        f"127.0.0.1:{team.ann.port}", namespace="prod", username="nacos", password=ADMINISTRATOR_PASSWORD
+    ) as it:
+        it.gray.start("a", "9", group="G", percent=5)
+    before = read_time("a")
+    server.advance(seconds=1)
+    picture = upload(path.replace("/v3/", "/v3/console/forecast/"), a="1", b="2")
+    assert ([each["dataId"] for each in picture["items"]], picture["meetings"]) == (["b"], [])
+    assert upload(path, a="1", b="2")["succCount"] == 2
+    assert upload(path, a="1", b="2")["succCount"] == 2
+    assert read_time("a") == before < read_time("b")
+    shown = team.ann.ask("POST", "/nacos/v3/console/cs/config/import/preview", archive, **place).json["data"]["configs"]
+    listed = {each["dataId"]: (each["state"], each["differences"]) for each in shown}
+    assert {name: listed[name] for name in "abc"} == {
+        "a": ("equal", []),
+        "b": ("changed", ["content"]),
+        "c": ("changed", ["type"]),
+    }
+
+
+def test_follower_foresees_and_binds_a_write(tmp_path: Path) -> None:
+    with ClusterProcess(tmp_path) as cluster:
+        cluster.start()
+        leader, follower = User(cluster.leader().port, ""), User(cluster.followers()[0].port, "")
+        fields = KEY | {"namespaceId": "public"}
+
+        def publish(content: str) -> None:
+            leader.do("POST", CONFIG, **fields, content=content)
+            wait_until(lambda: follower.content(**fields) == content)
+
+        publish(OLD)
+        picture = foresee(follower, "POST", CONFIG, **fields, content=NEW).json["data"]
+        assert (picture["items"], leader.content(**fields)) == ([fields | {"effect": "changes", "grayName": ""}], OLD)
+        publish("threads: 3\n")
+        assert send(follower, "POST", CONFIG, picture["seen"], **fields, content=NEW).status == 409
+        seen = foresee(leader, "POST", CONFIG, **fields, content=NEW).json["data"]["seen"]
+        assert send(follower, "POST", CONFIG, seen, **fields, content=NEW).status == 200
+        assert leader.content(**fields) == NEW

@@ -74,12 +74,14 @@ async def find_returned(call: Call, index: Index, builder: RowBuilder) -> Return
         return None
     found, silent_count = await count_receivers("", context.cluster_query, context.background.for_each)
     counts = {key: found[key] for key in keys if key in found}
-    addresses = set[str]()
-    for key in [key for key, each in counts.items() if each.behind_count][:_ASKED_COUNT_MAX]:
-        listeners = await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*key, "", ""))
-        addresses.update(each.client_ip for each in listeners.joined() if each.md5 != each.current_md5)
+    addresses, gray_count = set[str](), 0
+    behind = [key for key, each in counts.items() if each.behind_count][:_ASKED_COUNT_MAX]
+    for key in [key for key in counts if key in behind or context.hub.configs.grays(*key)]:
+        listeners = list((await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*key, "", ""))).joined())
+        addresses.update(each.client_ip for each in listeners if each.md5 != each.current_md5)
+        gray_count += sum(bool(each.gray_name) and each.md5 == each.current_md5 for each in listeners)
     count, lacking_count = sum(it.count for it in counts.values()), sum(it.behind_count for it in counts.values())
-    return ReturnedClients(count, lacking_count, sorted(addresses)[:_NAMED_COUNT_MAX], silent_count)
+    return ReturnedClients(count, lacking_count, sorted(addresses)[:_NAMED_COUNT_MAX], silent_count, gray_count)
 
 
 async def object_to_undo(call: Call, command: Command) -> list[Objection]:

@@ -2,8 +2,11 @@
 
 from collections.abc import Callable, Iterator
 from functools import partial
+from typing import Final
 
 from nacos_core.common.names import Key
+from nacos_core.domain.ai.rules import MCP_GROUPS
+from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.changes.list.model import Change, Item
 from nacos_core.features.changes.review.state import PENDING, Reviews
 from nacos_core.features.changes.review.visibility import Viewer
@@ -15,6 +18,9 @@ from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context, Request
+
+_SERVER_ITEMS_COUNT_MAX: Final = 100
+"""Larger changes are named by their first item, because a row is built without a pause."""
 
 
 def build_viewer(context: Context, request: Request) -> Viewer:
@@ -28,7 +34,7 @@ class Rights:
 
     def __init__(self, call: Call) -> None:
         context, request = call.context, call.request
-        self.reviews = context.state[Reviews]
+        self._state, self.reviews = context.state, context.state[Reviews]
         self.may = partial(may, context, request)
         self.viewer = build_viewer(context, request)
         self.is_paused_copy = context.cluster.is_paused_copy
@@ -40,6 +46,15 @@ class Rights:
         if item.type == "value":
             return self.may("v", "value", (item.key[0], ANY, item.key[2])) or self.may_undo(item)
         return self.may("r", "naming", item.key) if item.type == "instance" else self.may("v", "config", item.key)
+
+    def name_server(self, item: Item) -> str:
+        """Return the name of the MCP server of a configuration that the user may view; empty for other items."""
+        if item.type != "config" or item.key[1] not in MCP_GROUPS:
+            return ""
+        index, event = self._state[McpIndex], self._state.hub.configs.history_event(item.event_id)
+        if server_id := index.find_owner(item.key):
+            return index.name_of(item.key[0], server_id) or ""
+        return (event and event.config.application) or ""  # the registry stores the name there
 
     def may_undo(self, item: Item) -> bool:
         """Return whether the user may take an item back. A refusal tells whether it has changed, like a read."""
@@ -140,15 +155,29 @@ class RowBuilder:
             undoes_id=record.undoes or None,
             undone_by_id=None,
             namespaces=sorted(self._namespaces or {each[0] for each in self.filled}),
-            items=list(map(_describe_item, self._listed or self.items[: self._listed_count])),
+            items=list(map(self._describe, self._listed or self.items[: self._listed_count])),
             items_count=len(self.items),
             created_count=self._counts["I"],
             changed_count=self._counts["U"],
             removed_count=self._counts["D"],
-            filled=list(map(_describe_item, self._listed_filled)),
+            filled=list(map(self._describe, self._listed_filled)),
             filled_count=len(self.filled),
             clients=None,
+            server_name=self._name_server(),
         )
+
+    def _name_server(self) -> str:
+        if not 0 < len(self.items) <= _SERVER_ITEMS_COUNT_MAX:
+            return ""
+        names = map(self._rights.name_server, self.items)
+        first = next(names)
+        return first if first and all(each == first for each in names) else ""
+
+    def _describe(self, item: Item) -> ChangedItem:
+        instance = None if item.instance is None else _describe_instance(item.instance)
+        shown = ChangedItem(item.type, *item.key, item.operation, item.release, item.event_id, instance)
+        shown.server_name = self._rights.name_server(item)
+        return shown
 
     def _add_request(self, row: ChangeRow, *, is_visible: bool) -> None:
         request = self.change.request
@@ -157,6 +186,7 @@ class RowBuilder:
         if is_visible:
             row.request_id = request.id
         if request.stage in PENDING:
+            row.revision = request.revision if is_visible else None
             row.due_time = request.at_ms or None
             row.is_stale = self._rights.reviews.is_stale(request)
 
@@ -175,11 +205,6 @@ def _add_undos(row: ChangeRow, change: Change) -> None:
         row.undoes_id = change.undoes.id
     if change.undone_by is not None:
         row.undone_by_id = change.undone_by.id
-
-
-def _describe_item(item: Item) -> ChangedItem:
-    instance = None if item.instance is None else _describe_instance(item.instance)
-    return ChangedItem(item.type, *item.key, item.operation, item.release, item.event_id, instance)
 
 
 def _describe_instance(edit: InstanceEdit) -> ChangedInstance:
