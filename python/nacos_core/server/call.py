@@ -81,6 +81,8 @@ class Call(msgspec.Struct, eq=False):
             self._send(self.style.success(NO_WRITE))
         elif self.draft is not None and self.draft.commands:
             self.context.writes.receipts.finish(self.draft, partial(self._send_with_receipt, outcome))
+        elif self.draft is not None and self.draft.is_needless:
+            self._send_with_receipt(outcome, self.draft.build([]))
         else:
             self._send(self.style.success(outcome))
 

@@ -41,6 +41,8 @@ class Draft:
         self.changes: dict[str, str] = {}
         """The state by the id of a change. The empty id stands for an effect that cannot be named."""
         self.meetings: list[Meeting] = []
+        self.is_needless = False
+        """Its handler has found nothing to write."""
 
     def build(self, warnings: list[str]) -> Receipt:
         """Return the receipt."""

@@ -125,6 +125,6 @@ def test_latest_moves_only_from_the_version_that_was_seen(registry: Registry) ->
 def test_changes_name_the_server_also_after_its_deletion(registry: Registry) -> None:
     with connect(f"127.0.0.1:{registry.port}", namespace=registry.namespace) as client:
         for count in (2, 3):
-            changes = client.changes.list(namespace=registry.namespace)
+            changes = client.changes.list(namespace=registry.namespace, name="weather")
             assert [describe_change(each) for each in changes] == [f"MCP server {NAME}"] * count
             registry.ask("DELETE", mcpName=NAME)

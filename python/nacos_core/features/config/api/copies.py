@@ -146,6 +146,8 @@ async def write_copies(
         equal_count = await _drop_equal(call, commands, whole) if policy is Policy.OVERWRITE else 0
         if not commands:
             require_confirmed(objections, read_confirmed(request))
+            if call.draft is not None:
+                call.draft.is_needless = True
             return result
         if not _fits_one_entry(call, whole):
             objections = [*objections, _NOT_ATOMIC]

@@ -98,11 +98,13 @@ class FindChanges(Parameters):
         people = (change.record.user or "", change.record.reviewer)
         return is_early and change.kind in self.kinds and any(self.user.casefold() in it.casefold() for it in people)
 
-    def selects_item(self, item: Item) -> bool:
+    def selects_item(self, rights: Rights, item: Item) -> bool:
         """Return whether an item passes the other filters."""
         if self.data_id and (item.type, item.key) != ("config", self.key):
             return False
-        return self.selects_namespace(item.key[0]) and self.name.casefold() in item.key[2].casefold()
+        part = self.name.casefold()
+        is_named = part in item.key[2].casefold() or part in rights.name_server(item).casefold()
+        return is_named and self.selects_namespace(item.key[0])
 
     def selects_namespace(self, namespace: str) -> bool:
         """Return whether a namespace passes its filter."""
@@ -126,7 +128,7 @@ async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
                 return
             cursor, count = after, count + 1
             if change is not None and asked.selects(change):
-                builder = RowBuilder(rights, change, _LISTED_COUNT, asked.selects_item)
+                builder = RowBuilder(rights, change, _LISTED_COUNT, partial(asked.selects_item, rights))
                 for _ in builder.collect():
                     count += 1
                     yield
@@ -154,7 +156,9 @@ def _find_reach(call: Call, asked: FindChanges, wants: Callable[[str], bool]) ->
     def concerns(key: Key, user: str) -> bool:
         if asked.user.casefold() not in user.casefold() or (key[0] and not wants(key[0])):
             return False
-        return not key[2] or (asked.selects_item(Item("config", key, "U")) and may_view(context, call.request, key))
+        return not key[2] or (
+            asked.selects_item(Rights(call), Item("config", key, "U")) and may_view(context, call.request, key)
+        )
 
     lost_ms = context.state[Reach].find_latest(concerns)
     if asked.key is not None and may_view(context, call.request, asked.key):  # a timeline reads one page of events
