@@ -81,7 +81,7 @@ def test_generator_sends_no_token_to_a_server_with_another_certificate(locked, c
         Path(certificates, "other.pem").read_text().partition(ssl.PEM_FOOTER)[0] + ssl.PEM_FOOTER
     )
     with pytest.raises(nacos_core.NacosCoreError, match="invalid peer certificate"):
-        loads.measure(loads.LOADS[0], loads.Target("127.0.0.1", locked.grpc_port, "bench", "token", other), 0.1)
+        loads.measure(loads.LOADS[0], loads.Target("127.0.0.1", locked.grpc_port, "token", other), 0.1)
 
 
 def test_bench_objects_to_a_server_with_clients(node):

@@ -40,10 +40,10 @@ class Target(NamedTuple):
 
     host: str
     port: int
-    namespace: str = ""
     token: str = ""
     certificate: bytes = b""
     """With TLS: the one that this command has verified. The generator accepts no other."""
+    namespace: str = ""
 
 
 class Measurement(msgspec.Struct, rename="camel"):
