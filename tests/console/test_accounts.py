@@ -168,6 +168,9 @@ def test_audit_log_is_readable_in_chinese_on_a_phone(
         "a => { const text = new Range(); text.selectNode(a.firstChild); return text.getBoundingClientRect().right }"
     )
     assert name_end <= cell.evaluate("cell => cell.getBoundingClientRect().right") <= 390
+    assert not [each for each in page.get_by_role("option", include_hidden=True).all_text_contents() if "." in each]
+    found = accounts.do("GET", "audit/list", object=name, action="instances.change,metadata.change")["entries"]
+    assert len(found) == 1
     cell.get_by_role("link").click()
     expect(page.get_by_role("dialog", name="修改实例")).to_contain_text(f"public / DEFAULT_GROUP / {name}")
     assert accessibility_errors(page) == []

@@ -151,6 +151,9 @@ def test_saving_an_instance_keeps_the_change_of_a_colleague(node: NodeProcess, o
     page.get_by_role("dialog").get_by_label("Weight").fill("5")
     register(node, namespace, "billing", "10.0.0.1", "PUT", enabled="false")
     page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("dialog")).to_contain_text("Clients get this instanceon → off")
+    assert instances(node, namespace, "weight") == [1]
+    page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("10.0.0.1:80 is saved")).to_be_visible()
     assert (instances(node, namespace, "weight"), instances(node, namespace, "enabled")) == ([5], [False])
 

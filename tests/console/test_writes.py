@@ -70,6 +70,8 @@ def test_removal_and_restore_wait_for_a_second_look(node, client, namespace, con
     publish(node, namespace, NAME, "pool: 6\n")
     press(dialog, "Delete")
     expect(dialog).to_contain_text(CHANGED)
+    expect(dialog).to_contain_text(f"has changed {NAME} since")
+    expect(dialog.get_by_label("Published now")).to_contain_text("pool: 6")
     assert content() == "pool: 6\n"
 
     page.goto(f"http://{node.address}/nacos/ui/versions?namespace={namespace}&group=G&name={NAME}&md5={md5(CONTENT)}")

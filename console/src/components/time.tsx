@@ -4,6 +4,10 @@ import { t } from "./texts";
 
 const now = signal(Date.now());
 setInterval(() => document.hidden || (now.value = Date.now()), 30_000);
+const second = signal(0);
+setInterval(() => document.hidden || second.value++, 1000);
+/** The clock of the node may be ahead by this much. */
+const SKEW_SECONDS = 3;
 
 const UNITS = [
   ["year", 31_536_000],
@@ -15,8 +19,9 @@ const UNITS = [
 
 /** Return a time such as "3 hours ago". */
 export function relativeTime(ms: number): string {
-  const seconds = (ms - now.value) / 1000;
-  const unit = UNITS.find(([, length]) => Math.abs(seconds) >= length);
+  const seconds = (ms - Math.max(now.value, Date.now())) / 1000;
+  if (seconds > 0 && seconds < 90) void second.value; // it counts down
+  const unit = UNITS.find(([, length]) => Math.abs(seconds) >= length) ?? (seconds > SKEW_SECONDS && (["second", 1] as const));
   if (!unit) return t("now");
   const format = new Intl.RelativeTimeFormat(language.value, { numeric: "auto", style: "short" });
   return format.format(Math.trunc(seconds / unit[1]), unit[0]);

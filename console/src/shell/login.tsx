@@ -3,7 +3,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { toApiError } from "../components/data";
 import { TextField } from "../components/fields";
-import { findSignIn, isExpired, logIn, signInProblem } from "../session";
+import { findSignIn, hasPassword, isExpired, logIn, session, signInProblem } from "../session";
 import { Brand } from "./brand";
 import { t } from "./texts";
 
@@ -13,7 +13,8 @@ function describeProblem(): string {
 }
 
 export function Login() {
-  const [user, setUser] = useState("");
+  const [user, setUser] = useState(isExpired.value && hasPassword.value ? (session.value?.username ?? "") : "");
+  const [isKnown] = useState(Boolean(user));
   const [password, setPassword] = useState("");
   const [error, setError] = useState(describeProblem);
   const [signIn, setSignIn] = useState<string>();
@@ -39,7 +40,8 @@ export function Login() {
     <dialog ref={dialog} class="login" aria-label={t("logIn")} onCancel={(event) => event.preventDefault()} onClose={show}>
       <form onSubmit={submit}>
         <Brand />
-        <TextField label={t("user")} value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />
+        {isExpired.value && <p class="notice">{t("loginEnded")}</p>}
+        <TextField label={t("user")} value={user} onInput={setUser} autocomplete="username" isRequired hasFocus={!isKnown} />
         <TextField
           label={t("password")}
           type="password"
@@ -47,6 +49,7 @@ export function Login() {
           onInput={setPassword}
           autocomplete="current-password"
           isRequired
+          hasFocus={isKnown}
         />
         {error && (
           <p class="error" role="alert">

@@ -7,6 +7,7 @@ export const t = textsOf({
   language: ["切换到中文", "Switch to English"],
   loggedIn: ["Logged in as {name}", "当前用户：{name}"],
   logIn: ["Log in", "登录"],
+  loginEnded: ["Your login has ended. Log in again: the page and your draft are kept.", "登录已失效，请重新登录。页面和您的草稿仍会保留。"],
   loginFailed: ["The login failed: {reason}", "登录失败：{reason}"],
   logOut: ["Log out {name}", "退出登录 {name}"],
   menu: ["Menu", "菜单"],

@@ -42,6 +42,7 @@ type ObjectionCode = Literal[
     "has-clients",
     "cuts-off",
     "last-serving",
+    "is-registered",
     "omits-files",
     "not-atomic",
     "loses-attributes",

@@ -152,6 +152,10 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
         """Return the digest of its object for the audit log; None if the object does not exist or has none."""
         return None
 
+    def read_seen(self, state: Any, now_ms: int) -> str | None:
+        """Return the digest of what must stay the same between its forecast and its write."""
+        return self.digest(state, now_ms)
+
     def digest_after(self, state: Any, now_ms: int) -> str | None:
         """Return the same once the command is applied."""
         return self.digest(state, now_ms)

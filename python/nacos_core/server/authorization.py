@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.names import ADMINISTRATOR_ROLE, READER_ROLE, Key, namespace_of
 from nacos_core.common.names import REFUSED as REFUSED
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Denied
 from nacos_core.server import responses
 from nacos_core.server.access_notes import note_missing_role, note_need
@@ -42,7 +43,7 @@ def check(context: Context, request: Request, action: Action, kind: Kind, key: K
         return
     reason = context.hub.access.decide(request.asker, action, kind, key, context.wall_clock())
     if reason is not None:
-        raise Denied(reason)
+        raise with_reason(Denied(reason), "no-right")
 
 
 def may(context: Context, request: Request, action: Action, kind: Kind, key: Key) -> bool:
@@ -94,7 +95,7 @@ def check_administrator(context: Context, request: Request, name: str) -> None:
     """Raise ``Denied`` unless an administrator calls. ``name``: of the endpoint, for the message."""
     if not needs_no_login(context, request) and not is_administrator(context, request):
         note_missing_role(context, request, ADMINISTRATOR_ROLE)
-        raise Denied(f"{REFUSED} {name} is for the administrator.")
+        raise with_reason(Denied(f"{REFUSED} {name} is for the administrator."), "for-administrator")
 
 
 def check_reader(context: Context, request: Request, name: str) -> None:
@@ -103,14 +104,15 @@ def check_reader(context: Context, request: Request, name: str) -> None:
         return
     if not _roles(context).may_read_all(request.user or ""):
         note_missing_role(context, request, READER_ROLE)
-        raise Denied(f"{REFUSED} {name} is for the administrator, or needs the role {READER_ROLE}.")
+        text = f"{REFUSED} {name} is for the administrator, or needs the role {READER_ROLE}."
+        raise with_reason(Denied(text), "for-readers", role=READER_ROLE)
 
 
 def check_not_read_only(context: Context, request: Request) -> None:
     """Raise ``Denied`` for users who may only read. For changes that need no permission."""
     if request.user is not None and _roles(context).is_read_only(request.user):
         if not needs_no_login(context, request):
-            raise Denied(f"{REFUSED} User '{request.user}' may only read.")
+            raise with_reason(Denied(f"{REFUSED} User '{request.user}' may only read."), "no-right")
         note_need(context, request, "a role that may do more than read")
 
 
@@ -118,7 +120,7 @@ def check_any_role(context: Context, request: Request) -> None:
     """Raise ``Denied`` for users without a role."""
     if request.user is not None and _roles(context).lacks_roles(request.user):
         if not needs_no_login(context, request):
-            raise Denied(f"{REFUSED} User '{request.user}' has no role.")
+            raise with_reason(Denied(f"{REFUSED} User '{request.user}' has no role."), "no-right")
         note_need(context, request, "a role")
 
 
@@ -132,7 +134,7 @@ def check_namespace(context: Context, request: Request, namespace: str) -> None:
     """Raise ``Denied`` for users without any permission in a namespace."""
     if not may_enter(context, request, namespace):
         sender = "A client without a login" if request.user is None else f"User '{request.user}'"
-        raise Denied(f"{REFUSED} {sender} has no right in namespace {namespace}.")
+        raise with_reason(Denied(f"{REFUSED} {sender} has no right in namespace {namespace}."), "no-right")
 
 
 def check_application_in(context: Context, request: Request, namespace: str) -> None:

@@ -149,7 +149,7 @@ class Endpoint:
     """A handler with its declaration. Endpoints that the core answers itself have no handler."""
 
     __slots__ = (
-        *("access", "content", "handler", "has_forecast", "is_async"),
+        *("access", "content", "foresee", "handler", "has_forecast", "is_async"),
         *("parameters", "response", "routes", "statuses", "summary"),
     )
 
@@ -165,6 +165,7 @@ class Endpoint:
         content: Content,
         statuses: tuple[int, ...],
         has_forecast: bool = False,
+        foresee: Callable[..., Any] | None = None,
     ) -> None:
         self.routes = routes
         self.handler = handler
@@ -174,7 +175,8 @@ class Endpoint:
         self.response = response
         self.content = content
         self.statuses = statuses
-        self.has_forecast = has_forecast
+        self.has_forecast = has_forecast or foresee is not None
+        self.foresee = foresee
         self.is_async = inspect.iscoroutinefunction(handler)
 
     @property
@@ -246,8 +248,13 @@ def core_endpoint(
     response: Any = None,
     content: Content = "data",
     statuses: tuple[int, ...] = (),
+    foresee: Callable[..., Any] | None = None,
 ) -> Endpoint:
-    """Declare an endpoint that the core answers itself, and checks the permission for (rust/core/src/serve)."""
+    """Declare an endpoint that the core answers itself, and checks the permission for (rust/core/src/serve).
+
+    Args:
+        foresee: the handler of its forecasts.
+    """
     return Endpoint(
         sum(routes, ()),
         None,
@@ -257,6 +264,7 @@ def core_endpoint(
         response=response,
         content=content,
         statuses=statuses,
+        foresee=foresee,
     )
 
 
@@ -273,7 +281,11 @@ class Operation:
 
     def handle(self, context: Context, request: HttpRequest) -> None:
         """Answer a request, now or once its work is done."""
-        endpoint, handler, parameters = self.endpoint, self.endpoint.handler, self.endpoint.parameters
+        endpoint, handler, parameters = (
+            self.endpoint,
+            self.endpoint.handler or self.endpoint.foresee,
+            self.endpoint.parameters,
+        )
         assert handler is not None, "the core answers the others"
         call = Call(context, request, self._version, self._style)
         if request.method != "GET":

@@ -12,7 +12,8 @@ from typing import Final
 from urllib.parse import unquote
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import CONFIRM_HEADER
+from nacos_core.common.names import CONFIRM_HEADER, ERROR_HEADER, REASON_HEADER
+from nacos_core.common.reasons import read_reason, with_reason
 from nacos_core.errors import Denied
 from nacos_core.results.meetings import Picture
 from nacos_core.server import responses
@@ -57,7 +58,8 @@ class HttpDispatcher:
             self._route(request)
         except Denied as error:
             self._context.note_refusal(request, str(error))
-            self._refuse(request, 403, str(error))
+            reason = read_reason(error) if ERROR_HEADER in request.headers else ""
+            self._refuse(request, 403, str(error), *([(REASON_HEADER, reason)] if reason else []))
         except Exception:
             _logger.exception("%s %s failed", request.method, request.path)
             self._refuse(request, 500, INTERNAL_ERROR)
@@ -78,7 +80,7 @@ class HttpDispatcher:
         elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
             self._admit(request, None if operation is None else operation.route)
         elif request.denied is not None:
-            raise Denied(request.denied)
+            raise with_reason(Denied(request.denied), "no-right")
         elif (
             operation is not None
             and operations is not None

@@ -48,7 +48,7 @@ export default function RolesView() {
 }
 
 /** On the page of `user`, the role can be taken from that user. Elsewhere it can be deleted. */
-export function RoleCard({ of, user, reload }: { of: Role; user?: string; reload: () => void }) {
+export function RoleCard({ of, user, isKept = false, reload }: { of: Role; user?: string; isKept?: boolean; reload: () => void }) {
   const { role, permissions, users, tokens, groups, networks } = of;
   const [dialog, setDialog] = useState<"grant" | "remove" | "take">();
   const isBuiltIn = role === ADMIN || role === READ_ALL;
@@ -67,7 +67,7 @@ export function RoleCard({ of, user, reload }: { of: Role; user?: string; reload
         <span class="space" />
         {isAdministrator() && !isBuiltIn && <ActionButton text={t("grant")} icon="add" onClick={() => setDialog("grant")} />}
         {isAdministrator() && !isBuiltIn && !user && <ActionButton text={t("removeRole")} onClick={() => setDialog("remove")} />}
-        {isAdministrator() && user && user !== FIRST_USER && <ActionButton text={t("takeRole")} onClick={() => setDialog("take")} />}
+        {isAdministrator() && user && user !== FIRST_USER && <ActionButton text={t("takeRole")} isDisabled={isKept} onClick={() => setDialog("take")} />}
       </header>
       <Facts
         lines={[

@@ -1,7 +1,8 @@
 /** One user: roles and password. */
 
 import { useState } from "preact/hooks";
-import { open, queryValue } from "../../address";
+import { href, open, queryValue } from "../../address";
+import { wordReason } from "../../api/reasons";
 import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show } from "../../components/data";
@@ -10,7 +11,7 @@ import { fullTime } from "../../components/time";
 import { isAdministrator } from "../../session";
 import { confirmWrite, writeAtOnce } from "../publish/dialog";
 import { GiveRole, Grant, Password } from "./dialogs";
-import { newRoleFor, ROLE, type Role, USER, type User, useAccounts } from "./permissions";
+import { ADMIN, newRoleFor, ROLE, type Role, USER, type User, useAccounts } from "./permissions";
 import { RoleCard } from "./roles";
 import { t } from "./texts";
 
@@ -22,16 +23,17 @@ export default function UserView() {
       <Show of={accounts}>
         {({ users, roles }) => {
           const user = users.find((each) => each.username === name);
-          return user ? <Details key={name} user={user} roles={roles} reload={accounts.reload} /> : <Empty title={t("missing", { name })} />;
+          return user ? <Details key={name} user={user} users={users} roles={roles} reload={accounts.reload} /> : <Empty title={t("missing", { name })} />;
         }}
       </Show>
     </div>
   );
 }
 
-function Details({ user, roles, reload }: { user: User; roles: readonly Role[]; reload: () => void }) {
+function Details({ user, users, roles, reload }: { user: User; users: readonly User[]; roles: readonly Role[]; reload: () => void }) {
   const { username, isDisabled, oldPasswordUntil } = user;
   const name = { name: username };
+  const isLast = users.every((each) => (each.isAdministrator && !each.isDisabled) === (each === user));
   const [dialog, setDialog] = useState<"password" | "role" | "grant">();
   const close = () => {
     setDialog(undefined);
@@ -60,13 +62,18 @@ function Details({ user, roles, reload }: { user: User; roles: readonly Role[]; 
         {isAdministrator() && (
           <>
             <ActionButton text={t("changePassword")} icon="key" onClick={() => setDialog("password")} />
-            <ActionButton text={t(isDisabled ? "enable" : "disable")} onClick={switchLogin} />
+            <ActionButton text={t(isDisabled ? "enable" : "disable")} isDisabled={isLast} onClick={switchLogin} />
             {!user.isAdministrator && <ActionButton text={t("removeUser")} icon="trash" kind="danger" onClick={remove} />}
           </>
         )}
       </header>
+      {isLast && isAdministrator() && (
+        <p class="notice">
+          {wordReason({ code: "last-administrator", ...name })} <a href={href("accounts")}>{t("users")}</a>
+        </p>
+      )}
       {oldPasswordUntil && <p class="notice">{t("oldPasswordHolds", { time: fullTime(oldPasswordUntil) })}</p>}
-      {roles.map((each) => user.roles.includes(each.role) && <RoleCard key={each.role} of={each} user={username} reload={reload} />)}
+      {roles.map((each) => user.roles.includes(each.role) && <RoleCard key={each.role} of={each} user={username} isKept={isLast && each.role === ADMIN} reload={reload} />)}
       {!user.roles.length && <p>{t("nothingText", name)}</p>}
       {isAdministrator() && !user.isAdministrator && (
         <div class="choices">

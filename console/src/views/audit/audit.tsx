@@ -75,8 +75,8 @@ export default function AuditView() {
 
 /** Return the actions to choose from. A link may also filter by a part of their names, such as `config.`. */
 function actionOptions(chosen: string) {
-  const isShared = (name: string) => Object.values(ACTIONS).filter((each) => each === name).length > 1;
-  const options = Object.entries(ACTIONS).map(([value, name]) => ({ value, text: isShared(name) ? `${t(name)} (${value})` : t(name) }));
+  const codesOf = (name: string) => Object.keys(ACTIONS).filter((code) => ACTIONS[code] === name);
+  const options = [...new Set(Object.values(ACTIONS))].map((name) => ({ value: codesOf(name).join(), text: t(name) }));
   const isOther = chosen && !options.some((each) => each.value === chosen);
   return [{ value: "", text: t("allActions") }, ...(isOther ? [{ value: chosen, text: chosen }] : []), ...options];
 }
@@ -92,7 +92,7 @@ function columns(): Column<Entry>[] {
           {objectOf(each).name || "–"} <span class="muted audit-place">{objectOf(each).place}</span>
           <small class="audit-summary">
             {each.unconfirmed && `${t("unconfirmed")} · `}
-            {actionOf(each).action} · {each.user} · <Time ms={msOf(each)} />
+            {[actionOf(each).action, each.user].filter(Boolean).join(" · ")} · <Time ms={msOf(each)} />
           </small>
         </>
       ),
@@ -112,14 +112,7 @@ function columns(): Column<Entry>[] {
     },
     { name: "detail", title: t("detail"), width: "minmax(60px, 2.8fr)", cell: (each) => [each.changeId, actionOf(each).detail].filter(Boolean).join(" · "), isOptional: true },
     { name: "user", title: t("user"), width: "minmax(60px, 0.8fr)", cell: (each) => each.user, isSortable: true, isOptional: true },
-    {
-      name: "time",
-      title: t("time"),
-      width: "104px",
-      cell: (each) => <Time ms={msOf(each)} />,
-      isSortable: true,
-      isOptional: true,
-    },
+    { name: "time", title: t("time"), width: "104px", cell: (each) => <Time ms={msOf(each)} />, isSortable: true, isOptional: true },
   ];
 }
 

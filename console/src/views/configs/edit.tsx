@@ -168,7 +168,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         onChange={(content) => change(() => ({ content }))}
         isReadOnly={!mayEdit || base.isHidden || Boolean(draft.encryptedDataKey)}
       />
-      {isRemoving && <Removal keys={[name]} write={write.delete("/nacos/v3/console/cs/config", name)} onDone={leave} onClose={() => setIsRemoving(false)} />}
+      {isRemoving && <Removal keys={[{ ...name, time: base.time }]} seen={base} write={write.delete("/nacos/v3/console/cs/config", name)} onDone={leave} onClose={() => setIsRemoving(false)} />}
       {reviewed && (
         <Review
           key={reviewed.round}

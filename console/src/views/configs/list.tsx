@@ -194,7 +194,7 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
   if (!count) return null;
   const ids = [...selection.value.values()].map((each) => each.id);
   const clear = () => (selection.value = new Map());
-  const keys = [...selection.value.values()].map(keyOf);
+  const keys = [...selection.value.values()].map((each) => ({ ...keyOf(each), time: each.modifyTime }));
   const close = () => {
     setIsRemoving(false);
     onRemoved(); // a failure may have come after the first removals

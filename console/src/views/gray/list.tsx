@@ -49,33 +49,14 @@ function place(row: Release, column: string): string | number {
 function columnsOf(hasNamespace: boolean): Column<Release>[] {
   return [
     { name: "name", title: t("name"), width: "minmax(120px, 2fr)", cell: (row) => row.dataId, isSortable: true },
-    {
-      name: "group",
-      title: t("group"),
-      width: "minmax(90px, 1fr)",
-      cell: (row) => row.groupName,
-      isOptional: true,
-    },
+    { name: "group", title: t("group"), width: "minmax(90px, 1fr)", cell: (row) => row.groupName, isOptional: true },
     ...(hasNamespace
       ? [
-          {
-            name: "namespace",
-            title: t("namespace"),
-            width: "minmax(80px, 1fr)",
-            cell: (row: Release) => row.namespaceId,
-            isOptional: true,
-          },
+          { name: "namespace", title: t("namespace"), width: "minmax(80px, 1fr)", cell: (row: Release) => row.namespaceId, isOptional: true },
         ]
       : []),
-    { name: "release", title: t("release"), width: "minmax(80px, 1fr)", cell: (row) => row.grayName, isSortable: true },
-    { name: "clients", title: t("clients"), width: "minmax(110px, 2fr)", cell: describeRelease },
-    {
-      name: "time",
-      title: t("published"),
-      width: "110px",
-      cell: (row) => <Time ms={row.time} />,
-      isSortable: true,
-      isOptional: true,
-    },
+    { name: "release", title: t("release"), width: "minmax(80px, 1fr)", cell: (row) => row.grayName, isSortable: true, isOptional: true },
+    { name: "clients", title: t("clients"), width: "minmax(110px, 2fr)", cell: (row) => <span class="two-lines">{describeRelease(row)}</span> },
+    { name: "time", title: t("published"), width: "110px", cell: (row) => <Time ms={row.time} />, isSortable: true, isOptional: true },
   ];
 }

@@ -6,12 +6,13 @@ import { api, type Data } from "../../api/client";
 import { write } from "../../api/writes";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
+import { Facts } from "../../components/facts";
 import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { IconButton } from "../../components/icon_button";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
-import { Time } from "../../components/time";
+import { fullTime, Time } from "../../components/time";
 import { isAdministrator } from "../../session";
 import { confirmWrite } from "../publish/dialog";
 import { t } from "./texts";
@@ -44,8 +45,9 @@ function Locks({ found, isFiltered, reload }: { found: Found; isFiltered: boolea
   const rows = useLocalRows(found.locks, (each, column) => each[column as Sortable]);
   const [openId, setOpenId] = useState<string>();
   const open = found.locks.find((each) => idOf(each) === openId);
-  const release = async ({ key, type, owner, token }: Lock) => {
-    const texts = { title: t("releaseTitle", { key }), children: t("releaseText", { owner: owner || t("theOwner") }), action: t("release") };
+  const release = async ({ key, type, owner, ownerId, application, token, since }: Lock) => {
+    const facts = <Facts lines={[[t("application"), application], [t("ownerId"), ownerId], [t("token"), token], [t("since"), since > 0 && fullTime(since)]]} />;
+    const texts = { title: t("releaseTitle", { key }), children: [<p>{t("releaseText", { owner: owner || t("theOwner") })}</p>, facts], action: t("release") };
     const releasing = write.delete("/nacos/v3/console/core/lock", { key, type, token });
     if (await confirmWrite({ ...texts, write: releasing, isDangerous: true })) toast(t("released", { key }));
     reload();
@@ -66,7 +68,7 @@ function Locks({ found, isFiltered, reload }: { found: Found; isFiltered: boolea
       name: "owner",
       title: t("owner"),
       width: "minmax(80px, 4fr)",
-      cell: (each) => <Client of={each} count={each.count} />,
+      cell: (each) => <span class="two-lines"><Client of={each} count={each.count} /></span>,
       isSortable: true,
     },
     {
@@ -95,14 +97,7 @@ function Locks({ found, isFiltered, reload }: { found: Found; isFiltered: boolea
       isSortable: true,
       isOptional: true,
     },
-    {
-      name: "expires",
-      title: t("expires"),
-      width: "104px",
-      cell: (each) => <Time ms={each.expires} />,
-      isSortable: true,
-      isOptional: true,
-    },
+    { name: "expires", title: t("expires"), width: "104px", cell: (each) => <Time ms={each.expires} />, isSortable: true, isOptional: true },
     ...(isAdministrator() ? [releaseColumn] : []),
   ];
   return (

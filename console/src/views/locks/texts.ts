@@ -1,6 +1,7 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  application: ["Application", "应用"],
   expires: ["Expires", "过期时间"],
   key: ["Key", "键"],
   moreWaiters: ["and {count} more", "另有 {count} 个"],
@@ -8,6 +9,7 @@ export const t = textsOf({
   noWaiters: ["No client waits now", "当前没有客户端在等待"],
   none: ["No lock is held", "当前没有被持有的锁"],
   owner: ["Held by", "持有者"],
+  ownerId: ["Name that it gave", "持有者标识"],
   queueTitle: ["Waiting for {key}", "等待 {key} 的客户端"],
   release: ["Release", "释放"],
   releaseNamed: ["Release {key}", "释放 {key}"],

@@ -14,6 +14,7 @@ import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, isLoggedIn, loadSession } from "../../session";
 import { confirmWrite, WriteDialog } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { type Protection, ProtectionDialog } from "./protection";
 import { t } from "./texts";
 
@@ -54,7 +55,6 @@ export default function NamespacesView() {
         <ProtectionDialog
           namespaceId={guarded}
           protection={protections.data.find((each) => each.namespaceId === guarded)}
-          reload={protections.reload}
           onClose={close}
           onDone={finish}
         />
@@ -155,8 +155,10 @@ interface EditorProps {
 
 function Editor({ namespace, onClose, onDone }: EditorProps) {
   const [id, setId] = useState(namespace?.namespace ?? "");
-  const [name, setName] = useState(namespace?.name ?? "");
-  const [description, setDescription] = useState(namespace?.description ?? "");
+  const fieldsOf = (of?: Namespace) => ({ name: of?.name ?? "", description: of?.description ?? "" });
+  const load = namespace && (async () => fieldsOf((await api.get(`${PATH}/usage`, {})).namespaces.find((each) => each.namespace === id)));
+  const draft = useDraft({ first: fieldsOf(namespace), label: t, load });
+  const { name, description } = draft.now;
   const isFixed = namespace?.namespace === DEFAULT_NAMESPACE || !isAdministrator();
   const isCreated = namespace?.isCreated ?? false;
   const texts = { namespaceName: name, namespaceDesc: description };
@@ -173,12 +175,13 @@ function Editor({ namespace, onClose, onDone }: EditorProps) {
       title={namespace?.name ?? t("newNamespace")}
       action={t(isCreated ? "save" : "create")}
       write={name && !isFixed ? chosen : undefined}
+      draft={draft}
       isReadOnly={isFixed}
       otherAction={namespace?.isCreated && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={() => remove(namespace)} />}
       onClose={onClose}
       onDone={() => onDone(t(isCreated ? "saved" : "created", { name }))}
     >
-      <TextField label={t("name")} value={name} onInput={setName} isDisabled={isFixed} />
+      <TextField {...draft.field("name")} isDisabled={isFixed} />
       <TextField
         label={t("id")}
         help={namespace ? undefined : t("idHelp")}
@@ -187,7 +190,7 @@ function Editor({ namespace, onClose, onDone }: EditorProps) {
         isDisabled={namespace !== undefined}
         isCode
       />
-      <TextField label={t("description")} value={description} onInput={setDescription} isDisabled={isFixed} />
+      <TextField {...draft.field("description")} isDisabled={isFixed} />
     </WriteDialog>
   );
 }

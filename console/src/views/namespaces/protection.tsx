@@ -1,11 +1,11 @@
 /** The dialog in which an administrator demands reviews for a namespace. */
 
-import { useState } from "preact/hooks";
-import type { Data } from "../../api/client";
+import { api, type Data } from "../../api/client";
 import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Checkbox, TextField } from "../../components/fields";
 import { WriteDialog, writeAtOnce } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { t } from "./texts";
 
 export type Protection = Data<"/nacos/v3/console/review/protection/list">[number];
@@ -16,16 +16,17 @@ interface Props {
   namespaceId: string;
   /** Undefined: the namespace is not protected. */
   protection: Protection | undefined;
-  reload: () => void;
   onClose: () => void;
   onDone: (text: string) => void;
 }
 
-export function ProtectionDialog({ namespaceId, protection, reload, onClose, onDone }: Props) {
-  const [roles, setRoles] = useState<string>();
-  const [groups, setGroups] = useState<string>();
-  const [aiRegistry, setAiRegistry] = useState<boolean>();
-  const changed = { ...(roles !== undefined && { exemptRoles: roles }), ...(groups !== undefined && { exemptGroups: groups }) };
+const fieldsOf = (of?: Protection) => ({ aiRegistry: of?.aiRegistry ?? false, exemptRoles: of?.exemptRoles.join(", ") ?? "", exemptGroups: of?.exemptGroups.join(", ") ?? "" });
+
+export function ProtectionDialog({ namespaceId, protection, onClose, onDone }: Props) {
+  const load = async () => fieldsOf((await api.get(`${PATH}/list`, {})).find((each) => each.namespaceId === namespaceId));
+  const draft = useDraft({ first: fieldsOf(protection), label: t, load });
+  const { aiRegistry, exemptRoles, exemptGroups } = draft.now;
+  const changed = { ...(draft.isChanged("exemptRoles") && { exemptRoles }), ...(draft.isChanged("exemptGroups") && { exemptGroups }) };
   const unprotect = async () => {
     if (await writeAtOnce({ title: t("unprotect"), write: write.delete(PATH, { namespaceId }) })) onDone(t("nowUnprotected", { name: namespaceId }));
   };
@@ -34,17 +35,17 @@ export function ProtectionDialog({ namespaceId, protection, reload, onClose, onD
       title={t("protection")}
       namespace={namespaceId}
       action={t(protection ? "save" : "protect")}
-      write={write.put(PATH, { namespaceId, ...changed, ...(aiRegistry !== undefined && { aiRegistry }) })}
+      write={write.put(PATH, { namespaceId, ...changed, ...(draft.isChanged("aiRegistry") && { aiRegistry }) })}
       otherAction={protection && <ActionButton text={t("unprotect")} kind="danger" onClick={unprotect} />}
-      onOutdated={reload}
+      draft={draft}
       onClose={onClose}
       onDone={() => onDone(t("nowProtected", { name: namespaceId }))}
     >
       <p>{t("protectionText")}</p>
-      <Checkbox label={t("aiRegistry")} isChecked={aiRegistry ?? protection?.aiRegistry ?? false} onChange={setAiRegistry} />
+      <Checkbox {...draft.box("aiRegistry")} />
       <p class="muted">{t("aiRegistryHelp")}</p>
-      <TextField label={t("exemptRoles")} help={t("exemptRolesHelp")} value={roles ?? protection?.exemptRoles.join(", ") ?? ""} onInput={setRoles} isCode />
-      <TextField label={t("exemptGroups")} help={t("exemptGroupsHelp")} value={groups ?? protection?.exemptGroups.join(", ") ?? ""} onInput={setGroups} isCode />
+      <TextField {...draft.field("exemptRoles")} help={t("exemptRolesHelp")} isCode />
+      <TextField {...draft.field("exemptGroups")} help={t("exemptGroupsHelp")} isCode />
     </WriteDialog>
   );
 }

@@ -15,6 +15,10 @@ export const t = textsOf({
   "file-name": ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
   "has-listeners": ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
   "invalid-syntax": ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  "is-registered": [
+    "{address} is registered in the cluster {cluster} already. This would replace it, or list it twice.",
+    "{address} 已在集群 {cluster} 中注册。再次注册会替换它，或使其重复出现。",
+  ],
   "last-serving": [
     "No other instance of {name} is serving. Calls to this service will fail.",
     "{name} 没有其他可用实例，对该服务的调用将会失败。",

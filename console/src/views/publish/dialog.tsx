@@ -9,9 +9,11 @@ import { identify, perform, type Picture, type Terms, type Write, write } from "
 import { ActionButton } from "../../components/buttons";
 import { toApiError } from "../../components/data";
 import { Dialog, showDialog, toast, toastError } from "../../components/dialog";
+import { Facts } from "../../components/facts";
 import { TextField } from "../../components/fields";
 import { mayOverride, refreshSession } from "../../session";
 import { ForecastNotice, listDoubts, loadForecast, useForecast } from "../meetings/forecast";
+import type { Draft } from "./draft";
 import { useTiming } from "./plan";
 import { t } from "./texts";
 
@@ -57,6 +59,8 @@ interface WriteProps<Result> extends Question<Result> {
   worded?: readonly string[];
   /** Somebody has changed what the children show. Load it again. */
   onOutdated?: () => unknown;
+  /** The fields, if they show an existing object. */
+  draft?: Draft;
   onDone: (result: Result, picture: Picture) => unknown;
   onClose: () => void;
 }
@@ -67,7 +71,7 @@ export function PublishDialog<Result>(props: WriteProps<Result>) {
 }
 
 export function WriteDialog<Result>(props: WriteProps<Result>) {
-  const { title, namespace, children, typed, inSteps, hasReason, onMessage, onOutdated, onDone, onClose } = props;
+  const { title, namespace, children, typed, inSteps, hasReason, onMessage, draft, onOutdated = draft?.catchUp, onDone, onClose } = props;
   const [changeMessage, setMessage] = useState(props.message ?? "");
   const [entered, setEntered] = useState("");
   /** The namespace for which the node has asked for a review. */
@@ -99,11 +103,13 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
   const send = (wanted: Review) => async () => {
     const terms = termsWith(wanted);
     setReview(wanted);
-    const latest = picture && wanted === review ? picture : (await load(terms)).picture;
+    const latest = picture?.seen && wanted === review ? picture : (await load(terms)).picture;
     if (!chosen || !latest) return;
     const isNews = listDoubts(latest).some((each) => !listDoubts(picture).includes(each));
     setNews(isNews ? "notMade" : undefined);
     if (isNews) return;
+    // Each edit has a new forecast. The fields are compared after the last one, whose `seen` covers the time from then on.
+    if (await draft?.catchUp()) return (setNews("outdated"), void (await load(terms)));
     // Another time or another button must not make a later state pass for seen.
     const state = seen.current?.of === identify(props.write) && latest !== picture ? seen.current.state : latest.seen;
     const make = <Made,>(of: Write<Made>) => perform(of, { ...terms, ...props.note, ...(changeMessage && { changeMessage }) }, { ...latest, seen: state });
@@ -148,6 +154,7 @@ export function WriteDialog<Result>(props: WriteProps<Result>) {
   const footer = (
     <div class="publishing">
       {news && <strong role="alert">{t(news)}</strong>}
+      {draft && draft.news.length > 0 && <Facts lines={draft.news} />}
       <ForecastNotice
         {...(picture ? { picture } : error && !error.needsReview && { error })}
         worded={props.worded}

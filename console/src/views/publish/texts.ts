@@ -29,6 +29,8 @@ export const t = textsOf({
   noChecks: ["Without an outside check, faults that leave the clients running are missed.", "未设置外部检查时，无法发现不影响客户端运行的故障。"],
   notMade: ["Nothing was changed yet. Read this first, then confirm again.", "尚未做任何更改。请先阅读以下内容，然后再次确认。"],
   now: ["Now", "立即发布"],
+  off: ["off", "关"],
+  on: ["on", "开"],
   onApproval: ["On approval", "批准后发布"],
   outdated: [
     "Something has changed since this dialog opened. Check the present state, then confirm again.",

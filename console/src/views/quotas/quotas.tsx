@@ -13,6 +13,7 @@ import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, namespaceName, session } from "../../session";
 import { WriteDialog } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { t } from "./texts";
 
 type Overview = Data<"/nacos/v3/console/cs/quotas">;
@@ -63,34 +64,10 @@ function Quotas({ overview }: { overview: Overview }) {
         rowKey={(each) => `${each.namespace}\n${each.group}`}
         rowHref={(each) => href("quotas", { of: each.namespace, group: each.group })}
         columns={[
-          {
-            name: "namespace",
-            title: t("namespace"),
-            width: "minmax(90px, 2fr)",
-            cell: (each) => namespaceName(each.namespace),
-            isSortable: true,
-          },
-          {
-            name: "group",
-            title: t("group"),
-            width: "minmax(80px, 2fr)",
-            cell: (each) => each.group || <span class="muted">{t("allGroups")}</span>,
-          },
-          {
-            name: "usage",
-            title: t("configs"),
-            width: "minmax(110px, 2fr)",
-            cell: (each) => <Usage quota={each} />,
-            isSortable: true,
-          },
-          {
-            name: "bytes",
-            title: t("bytes"),
-            width: "136px",
-            cell: (each) => formatBytes(each.bytesMax),
-            isOptional: true,
-            isRight: true,
-          },
+          { name: "namespace", title: t("namespace"), width: "minmax(90px, 2fr)", cell: (each) => namespaceName(each.namespace), isSortable: true },
+          { name: "group", title: t("group"), width: "minmax(80px, 2fr)", cell: (each) => each.group || <span class="muted">{t("allGroups")}</span> },
+          { name: "usage", title: t("configs"), width: "minmax(110px, 2fr)", cell: (each) => <Usage quota={each} />, isSortable: true },
+          { name: "bytes", title: t("bytes"), width: "136px", cell: (each) => formatBytes(each.bytesMax), isOptional: true, isRight: true },
           {
             name: "own",
             title: t("source"),
@@ -128,8 +105,11 @@ interface EditorProps {
 function Editor({ quota, known, onClose, onDone }: EditorProps) {
   const [namespace, setNamespace] = useState(quota?.namespace ?? "");
   const [group, setGroup] = useState(quota?.group ?? "");
-  const [count, setCount] = useState(quota?.ownCountMax ? String(quota.ownCountMax) : "");
-  const [size, setSize] = useState(quota?.ownBytesMax ? String(quota.ownBytesMax / KB) : "");
+  const fieldsOf = (of?: Quota) => ({ count: String(of?.ownCountMax || ""), bytes: String((of?.ownBytesMax ?? 0) / KB || "") });
+  // A new quota, too, would replace one that exists.
+  const load = async () => fieldsOf((await api.get("/nacos/v3/console/cs/quotas", {})).quotas.find((each) => each.namespace === namespace && each.group === group));
+  const draft = useDraft({ first: fieldsOf(quota), label: t, load });
+  const { count, bytes: size } = draft.now;
   const isFixed = !isAdministrator();
   const limits = { quota: Number(count), maxSize: Math.round(Number(size) * KB) }; // 0 restores the default
   const isValid = Object.values(limits).every((each) => Number.isInteger(each) && each >= 0);
@@ -140,6 +120,7 @@ function Editor({ quota, known, onClose, onDone }: EditorProps) {
       title={quota ? [namespaceName(quota.namespace), quota.group].filter(Boolean).join(" / ") : t("newQuota")}
       namespace={quota?.namespace || []}
       write={namespace && isValid && !isFixed ? write.post("/nacos/v3/admin/cs/capacity", { namespaceId: namespace, groupName: group, ...limits }) : undefined}
+      draft={draft}
       isReadOnly={isFixed}
       onClose={onClose}
       onDone={onDone}
@@ -150,22 +131,8 @@ function Editor({ quota, known, onClose, onDone }: EditorProps) {
           <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />
         </>
       )}
-      <TextField
-        label={t("count")}
-        help={t("countHelp")}
-        type="number"
-        value={count}
-        onInput={setCount}
-        isDisabled={isFixed}
-      />
-      <TextField
-        label={t("bytes")}
-        help={t("bytesHelp")}
-        type="number"
-        value={size}
-        onInput={setSize}
-        isDisabled={isFixed}
-      />
+      <TextField {...draft.field("count")} help={t("countHelp")} type="number" isDisabled={isFixed} />
+      <TextField {...draft.field("bytes")} help={t("bytesHelp")} type="number" isDisabled={isFixed} />
     </WriteDialog>
   );
 }

@@ -204,7 +204,7 @@ export function PatchLines({ lines }: { lines: readonly string[] }) {
     <pre>
       {lines.map((line, number) => (
         <span key={number} class={kind(line)}>
-          {line.replace(UNSEEN, (found) => (found === "\r" ? "␍" : `<U+${found.codePointAt(0)?.toString(16).toUpperCase()}>`))}
+          {line.startsWith("\\") ? t("noLineEnd") : line.replace(UNSEEN, (found) => (found === "\r" ? "␍" : `<U+${found.codePointAt(0)?.toString(16).toUpperCase()}>`))}
         </span>
       ))}
     </pre>

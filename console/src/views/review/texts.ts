@@ -23,6 +23,7 @@ export const t = textsOf({
   ],
   publish: ["Publication", "发布"],
   reject: ["Reject", "驳回"],
+  noLineEnd: ["(no line end at the end of the file)", "（文件末尾没有换行符）"],
   remove: ["Removal", "删除"],
   removed: ["Removed", "将被删除"],
   renew: ["Renew", "更新基准"],

@@ -1,7 +1,8 @@
 /** The clusters of a service with their health checks. */
 
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
+import { api } from "../../api/client";
 import { checked, fields, isNumber, isText, oneOf, optional } from "../../api/shapes";
 import { write } from "../../api/writes";
 import { Empty } from "../../components/data";
@@ -11,9 +12,10 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { may } from "../../session";
 import { WriteDialog } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import type { ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
-import { MetadataField, metadataJson, metadataText } from "./metadata";
+import { MetadataField, mergeMetadata, metadataError, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
 import { type Instance, isWithin, PORT_MAX, type ServiceKey } from "./types";
 
@@ -106,13 +108,7 @@ function columns(): Column<Row>[] {
       cell: (row) => <ServingTag count={row.count} servingCount={row.servingCount} />,
     },
     { name: "instances", title: t("instances"), width: "84px", cell: (row) => row.count.toLocaleString(), isRight: true },
-    {
-      name: "check",
-      title: t("check"),
-      width: "minmax(120px, 1.5fr)",
-      cell: (row) => checkText(row.cluster),
-      isOptional: true,
-    },
+    { name: "check", title: t("check"), width: "minmax(120px, 1.5fr)", cell: (row) => checkText(row.cluster), isOptional: true },
   ];
 }
 
@@ -123,28 +119,33 @@ interface FormProps {
   onClose: () => void;
 }
 
-function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
-  const [checker, setChecker] = useState(checked(isHealthChecker, cluster.healthChecker));
-  const [usesInstancePort, setUsesInstancePort] = useState(cluster.useInstancePortForCheck);
-  const [port, setPort] = useState(String(cluster.healthyCheckPort));
-  const [metadata, setMetadata] = useState(metadataText(cluster.metadata));
-  const change = (changes: Partial<HealthChecker>) => setChecker((before) => ({ ...before, ...changes }));
+function fieldsOf(cluster: ClusterDetail) {
+  const { type, path, expectedResponseCode, user, pwd, cmd } = checked(isHealthChecker, cluster.healthChecker);
+  const check = { check: String(type), path: path ?? "", expectedStatus: String(expectedResponseCode ?? 200), user: user ?? "", password: pwd ?? "", command: cmd ?? "" };
+  return { ...check, usesInstancePort: cluster.useInstancePortForCheck, port: String(cluster.healthyCheckPort), metadata: metadataText(cluster.metadata) };
+}
 
+function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
+  const load = async () => fieldsOf((await api.get("/nacos/v3/console/ns/service", serviceKey)).clusterMap[cluster.clusterName] ?? cluster);
+  const draft = useDraft({ first: fieldsOf(cluster), label: t, load, merge: { metadata: mergeMetadata } });
+  const { check: type, path, expectedStatus, user, password, command, usesInstancePort, port, metadata } = draft.now;
+  // The node keeps the omitted fields of a check: its headers, and a password that it does not show.
+  const ofMysql = { user, cmd: command, ...(draft.isChanged("password") && { pwd: password }) };
+  const checker = { type, ...(type === "HTTP" && { path, expectedResponseCode: Number(expectedStatus) }), ...(type === "MYSQL" && ofMysql) };
   const form = { clusterName: cluster.clusterName, healthChecker: JSON.stringify(checker), useInstancePort4Check: usesInstancePort, checkPort: Number(port) };
   return (
     <WriteDialog
       title={cluster.clusterName}
       namespace={serviceKey.namespaceId}
       write={write.put("/nacos/v3/console/ns/service/cluster", { ...serviceKey, ...form, metadata: metadataJson(metadata) })}
-      isDisabled={!metadataJson(metadata) || !isWithin(port, PORT_MAX)}
+      draft={draft}
+      isDisabled={Boolean(metadataError(metadata)) || !isWithin(port, PORT_MAX)}
       onClose={onClose}
       onDone={() => (toast(t("saved", { name: cluster.clusterName })), reload(), onClose())}
     >
       <div class="form">
         <SelectField
-          label={t("check")}
-          value={checker.type}
-          onInput={(type) => setChecker({ type: type as HealthChecker["type"] })}
+          {...draft.field("check")}
           help={t("checksHelp")}
           options={[
             { value: "NONE", text: t("noCheck") },
@@ -153,39 +154,28 @@ function ClusterForm({ cluster, serviceKey, reload, onClose }: FormProps) {
             { value: "MYSQL", text: "MySQL" },
           ]}
         />
-        {checker.type === "HTTP" && (
+        {type === "HTTP" && (
           <>
-            <TextField label={t("path")} value={checker.path ?? ""} onInput={(path) => change({ path })} placeholder="/" />
-            <TextField
-              label={t("expectedStatus")}
-              type="number"
-              value={String(checker.expectedResponseCode ?? 200)}
-              onInput={(code) => change({ expectedResponseCode: Number(code) })}
-            />
+            <TextField {...draft.field("path")} placeholder="/" />
+            <TextField {...draft.field("expectedStatus")} type="number" />
           </>
         )}
-        {checker.type === "MYSQL" && (
+        {type === "MYSQL" && (
           <>
-            <TextField label={t("user")} value={checker.user ?? ""} onInput={(user) => change({ user })} />
-            <TextField
-              label={t("password")}
-              type="password"
-              autocomplete="new-password"
-              value={checker.pwd ?? ""}
-              onInput={(pwd) => change({ pwd })}
-            />
-            <TextField label={t("command")} value={checker.cmd ?? ""} onInput={(cmd) => change({ cmd })} isCode />
+            <TextField {...draft.field("user")} />
+            <TextField {...draft.field("password")} type="password" autocomplete="new-password" />
+            <TextField {...draft.field("command")} isCode />
           </>
         )}
-        {checker.type !== "NONE" && (
+        {type !== "NONE" && (
           <>
             <div class="whole">
-              <Checkbox label={t("usesInstancePort")} isChecked={usesInstancePort} onChange={setUsesInstancePort} />
+              <Checkbox {...draft.box("usesInstancePort")} />
             </div>
-            {!usesInstancePort && <TextField label={t("port")} help={t("portHelp")} type="number" value={port} onInput={setPort} />}
+            {!usesInstancePort && <TextField {...draft.field("port")} help={t("portHelp")} type="number" />}
           </>
         )}
-        <MetadataField value={metadata} onInput={setMetadata} />
+        <MetadataField {...draft.field("metadata")} />
       </div>
     </WriteDialog>
   );

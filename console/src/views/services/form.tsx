@@ -2,12 +2,13 @@
 
 import { useState } from "preact/hooks";
 import { namespace } from "../../address";
-import type { Data } from "../../api/client";
+import { api, type Data } from "../../api/client";
 import { write } from "../../api/writes";
 import { toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { WriteDialog } from "../publish/dialog";
-import { MetadataField, metadataJson, metadataText } from "./metadata";
+import { useDraft } from "../publish/draft";
+import { MetadataField, mergeMetadata, metadataError, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
 
 const PATH = "/nacos/v3/console/ns/service";
@@ -20,23 +21,23 @@ interface Props {
   onSaved: (service: { group: string; name: string }) => void;
 }
 
+const fieldsOf = (service?: ServiceDetail) => ({ threshold: String(service?.protectThreshold ?? 0), metadata: metadataText(service?.metadata ?? {}) });
+
 export function ServiceForm({ service, onClose, onSaved }: Props) {
   const where = namespace();
-  const [opened] = useState(service);
   const [name, setName] = useState(service?.serviceName ?? "");
   const [group, setGroup] = useState(service?.groupName ?? "DEFAULT_GROUP");
-  const [threshold, setThreshold] = useState(String(service?.protectThreshold ?? 0));
-  const [metadata, setMetadata] = useState(metadataText(service?.metadata ?? {}));
   const [isEphemeral, setIsEphemeral] = useState(true);
 
   const key = { namespaceId: where, groupName: group.trim(), serviceName: name.trim() };
-  const settings = { protectThreshold: Number(threshold), metadata: metadataJson(metadata) };
-  // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
-  const chosen = opened
+  const load = service && (() => api.get(PATH, key).then(fieldsOf));
+  const draft = useDraft({ first: fieldsOf(service), label: t, load, merge: { metadata: mergeMetadata } });
+  const settings = { protectThreshold: Number(draft.now.threshold), metadata: metadataJson(draft.now.metadata) };
+  const chosen = service
     ? write.put(PATH, {
         ...key,
-        ...(settings.protectThreshold !== opened.protectThreshold && { protectThreshold: settings.protectThreshold }),
-        ...(metadata !== metadataText(opened.metadata) && { metadata: settings.metadata }),
+        ...(draft.isChanged("threshold") && { protectThreshold: settings.protectThreshold }),
+        ...(draft.isChanged("metadata") && { metadata: settings.metadata }),
       })
     : write.post(PATH, { ...key, ...settings, ephemeral: isEphemeral });
   const finish = () => {
@@ -44,9 +45,9 @@ export function ServiceForm({ service, onClose, onSaved }: Props) {
     onSaved({ group: key.groupName, name: key.serviceName });
     onClose();
   };
-  const isValid = key.serviceName && settings.metadata && settings.protectThreshold >= 0 && settings.protectThreshold <= 1;
+  const isValid = key.serviceName && !metadataError(draft.now.metadata) && settings.protectThreshold >= 0 && settings.protectThreshold <= 1;
   return (
-    <WriteDialog title={service ? service.serviceName : t("newService")} namespace={where} write={isValid ? chosen : undefined} onClose={onClose} onDone={finish}>
+    <WriteDialog title={service ? service.serviceName : t("newService")} namespace={where} write={isValid ? chosen : undefined} draft={draft} onClose={onClose} onDone={finish}>
       <div class="form">
         {!service && (
           <>
@@ -54,14 +55,8 @@ export function ServiceForm({ service, onClose, onSaved }: Props) {
             <TextField label={t("group")} value={group} onInput={setGroup} isRequired />
           </>
         )}
-        <TextField
-          label={t("threshold")}
-          help={t("thresholdHelp")}
-          type="number"
-          value={threshold}
-          onInput={setThreshold}
-        />
-        <MetadataField value={metadata} onInput={setMetadata} />
+        <TextField {...draft.field("threshold")} help={t("thresholdHelp")} type="number" />
+        <MetadataField {...draft.field("metadata")} />
         {!service && (
           <div class="whole">
             <Checkbox label={t("forEphemeral")} isChecked={isEphemeral} onChange={setIsEphemeral} />

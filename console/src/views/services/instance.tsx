@@ -1,6 +1,7 @@
 /** One instance: why it is listed, and its settings. */
 
-import { useState } from "preact/hooks";
+import { api } from "../../api/client";
+import { checked } from "../../api/shapes";
 import { write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
@@ -8,10 +9,11 @@ import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { may } from "../../session";
 import { WriteDialog } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { removeInstances } from "./changes";
-import { MetadataField, metadataJson, metadataText } from "./metadata";
+import { MetadataField, mergeMetadata, metadataError, metadataJson, metadataText } from "./metadata";
 import { t } from "./texts";
-import { addressOf, type Instance, isRemovable, isWithin, nameOf, type ServiceKey, WEIGHT_MAX } from "./types";
+import { addressOf, areInstances, type Instance, isRemovable, isWithin, keyOf, nameOf, type ServiceKey, WEIGHT_MAX } from "./types";
 import { Reasons } from "./reasons";
 
 interface Props {
@@ -35,20 +37,23 @@ export function InstancePanel({ name, serviceKey, instance, reload, onClose }: P
   return <Settings serviceKey={serviceKey} instance={instance} reload={reload} onClose={onClose} />;
 }
 
+const fieldsOf = ({ weight, enabled, metadata }: Instance) => ({ weight: String(weight), receives: enabled, metadata: metadataText(metadata) });
+
 function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" | "instance"> & { instance: Instance }) {
-  const [opened] = useState(instance);
-  const [weight, setWeight] = useState(String(instance.weight));
-  const [isEnabled, setIsEnabled] = useState(instance.enabled);
-  const [metadata, setMetadata] = useState(metadataText(instance.metadata));
+  const load = async () => {
+    const { instances } = await api.get("/nacos/v3/console/ns/instance/all", serviceKey);
+    return fieldsOf(checked(areInstances, instances ?? []).find((each) => keyOf(each) === keyOf(instance)) ?? instance);
+  };
+  const draft = useDraft({ first: fieldsOf(instance), label: t, load, merge: { metadata: mergeMetadata } });
+  const { weight, receives, metadata } = draft.now;
   const mayWrite = may("w", "naming");
 
-  // Only the user's own changes are sent: a colleague may have changed the rest since the dialog was opened.
   const change = {
-    ...(Number(weight) !== opened.weight && { weight: Number(weight) }),
-    ...(isEnabled !== opened.enabled && { enabled: isEnabled }),
-    ...(metadata !== metadataText(opened.metadata) && { metadata: metadataJson(metadata) }),
+    ...(draft.isChanged("weight") && { weight: Number(weight) }),
+    ...(draft.isChanged("receives") && { enabled: receives }),
+    ...(draft.isChanged("metadata") && { metadata: metadataJson(metadata) }),
   };
-  const isComplete = isWithin(weight, WEIGHT_MAX) && metadataJson(metadata) && Object.keys(change).length > 0;
+  const isComplete = isWithin(weight, WEIGHT_MAX) && !(draft.isChanged("metadata") && metadataError(metadata)) && Object.keys(change).length > 0;
   const finish = () => {
     reload();
     onClose();
@@ -59,6 +64,7 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
       title={addressOf(instance)}
       namespace={serviceKey.namespaceId}
       write={isComplete ? write.put("/nacos/v3/console/ns/instance", { ...nameOf(serviceKey, instance), ...change }) : undefined}
+      draft={draft}
       isReadOnly={!mayWrite}
       otherAction={isRemovable(instance) && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
       onClose={onClose}
@@ -66,22 +72,10 @@ function Settings({ serviceKey, instance, reload, onClose }: Omit<Props, "name" 
     >
       <Reasons serviceKey={serviceKey} instance={instance} />
       <div class="form">
-        <TextField
-          label={t("weight")}
-          help={t("weightHelp")}
-          type="number"
-          value={weight}
-          onInput={setWeight}
-          isDisabled={!mayWrite}
-        />
-        <MetadataField
-          value={metadata}
-          onInput={setMetadata}
-          help={t("metadataOfClient")}
-          isDisabled={!mayWrite}
-        />
+        <TextField {...draft.field("weight")} help={t("weightHelp")} type="number" isDisabled={!mayWrite} />
+        <MetadataField {...draft.field("metadata")} help={t("metadataOfClient")} isDisabled={!mayWrite} />
         <div class="whole">
-          <Checkbox label={t("receives")} isChecked={isEnabled} onChange={setIsEnabled} isDisabled={!mayWrite} />
+          <Checkbox {...draft.box("receives")} isDisabled={!mayWrite} />
         </div>
       </div>
     </WriteDialog>

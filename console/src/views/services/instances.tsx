@@ -165,14 +165,7 @@ function columnsOf(
   return [
     { name: "address", title: t("address"), width: "minmax(130px, 1.3fr)", cell: addressOf, isSortable: true },
     ...(hasSites ? [site] : []),
-    {
-      name: "cluster",
-      title: t("cluster"),
-      width: "minmax(70px, 1fr)",
-      cell: (row) => row.clusterName,
-      isSortable: true,
-      isOptional: true,
-    },
+    { name: "cluster", title: t("cluster"), width: "minmax(70px, 1fr)", cell: (row) => row.clusterName, isSortable: true, isOptional: true },
     {
       name: "health",
       title: t("state"),
@@ -193,7 +186,7 @@ function columnsOf(
       name: "kind",
       title: t("kind"),
       width: "92px",
-      cell: (row) => <span class="muted">{row.ephemeral ? t("ephemeral") : t("persistent")}</span>,
+      cell: (row) => <span class="muted">{t(!row.ephemeral ? "persistent" : row.metadata["enableClientBeat"] === "true" ? "staying" : "ephemeral")}</span>,
       isOptional: true,
     },
     {

@@ -125,21 +125,7 @@ function columns(): Column<Service>[] {
         </>
       ),
     },
-    {
-      name: "instances",
-      title: t("instances"),
-      width: "84px",
-      cell: (row) => row.ipCount.toLocaleString(),
-      isRight: true,
-      isOptional: true,
-    },
-    {
-      name: "clusters",
-      title: t("clusters"),
-      width: "84px",
-      cell: (row) => row.clusterCount,
-      isRight: true,
-      isOptional: true,
-    },
+    { name: "instances", title: t("instances"), width: "84px", cell: (row) => row.ipCount.toLocaleString(), isRight: true, isOptional: true },
+    { name: "clusters", title: t("clusters"), width: "84px", cell: (row) => row.clusterCount, isRight: true, isOptional: true },
   ];
 }

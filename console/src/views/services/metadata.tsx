@@ -39,6 +39,22 @@ export function metadataJson(text: string, more: Metadata = {}): string {
   return JSON.stringify({ ...Object.fromEntries(pairs), ...more });
 }
 
+/** Return the user's changes of pairs, applied to those of somebody else. */
+export function mergeMetadata(...texts: [base: string, own: string, theirs: string]): string {
+  const [base = {}, own, theirs = {}] = texts.map((each): Metadata | undefined => JSON.parse(metadataJson(each) || "null") ?? undefined);
+  if (!own) return texts[1];
+  const pairs = Object.keys({ ...theirs, ...own }).map((name) => [name, (own[name] === base[name] ? theirs : own)[name]]);
+  return metadataText(Object.fromEntries(pairs.filter(([, value]) => value !== undefined).map((pair) => pair.map(String))));
+}
+
+/** Return why the metadata cannot be saved. The node would ignore a time that is no number. */
+export function metadataError(text: string): string | undefined {
+  if (!metadataJson(text)) return t("brokenJson");
+  const pairs: Metadata = JSON.parse(metadataJson(text));
+  const name = Object.keys(pairs).find((each) => /^preserved\.(heart\.beat\.(interval|timeout)|ip\.delete\.timeout)$/.test(each) && !/^[1-9]\d*$/.test(`${pairs[each]}`));
+  return name && t("notMilliseconds", { name });
+}
+
 interface Props {
   value: string;
   onInput: (value: string) => void;
@@ -49,7 +65,7 @@ interface Props {
 export function MetadataField(props: Props) {
   return (
     <div class="whole">
-      <TextArea label={t("metadata")} help={t("metadataHelp")} error={metadataJson(props.value) ? undefined : t("brokenJson")} rows={4} isCode {...props} />
+      <TextArea label={t("metadata")} help={t("metadataHelp")} error={metadataError(props.value)} rows={4} isCode {...props} />
     </div>
   );
 }

@@ -8,6 +8,7 @@ import { toast } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { may } from "../../session";
 import { WriteDialog } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { t } from "./texts";
 import type { ServiceKey } from "./types";
 
@@ -45,25 +46,21 @@ interface FormProps {
 }
 
 function NearestForm({ scope, own, onClose, onSaved }: FormProps) {
-  const [minimum, setMinimum] = useState(String(own ?? ""));
+  const load = async () => ({ nearestMinimum: String((await api.get(PATH, scope)).rules.find((each) => each.serviceName === scope.serviceName)?.minimum ?? "") });
+  const draft = useDraft({ first: { nearestMinimum: String(own ?? "") }, label: t, load });
+  const minimum = draft.now.nearestMinimum;
   return (
     <WriteDialog
       title={t("nearest")}
       namespace={scope.namespaceId}
       write={minimum.trim() ? write.put(PATH, { ...scope, minimum: Number(minimum) }) : write.delete(PATH, scope)}
+      draft={draft}
       onClose={onClose}
       onDone={() => (toast(t("saved", { name: scope.serviceName || scope.namespaceId })), onSaved(), onClose())}
     >
       <p>{t("nearestText")}</p>
       <div class="form">
-        <TextField
-          label={t("nearestMinimum")}
-          help={t(scope.serviceName ? "nearestOfService" : "nearestOfNamespace")}
-          type="number"
-          value={minimum}
-          onInput={setMinimum}
-          hasFocus
-        />
+        <TextField {...draft.field("nearestMinimum")} help={t(scope.serviceName ? "nearestOfService" : "nearestOfNamespace")} type="number" hasFocus />
       </div>
     </WriteDialog>
   );

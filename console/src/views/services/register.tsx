@@ -5,7 +5,7 @@ import { write } from "../../api/writes";
 import { toast } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { WriteDialog } from "../publish/dialog";
-import { MetadataField, metadataJson } from "./metadata";
+import { MetadataField, metadataError, metadataJson } from "./metadata";
 import { t } from "./texts";
 import { isWithin, PORT_MAX, type ServiceKey, STAYS, WEIGHT_MAX } from "./types";
 
@@ -26,7 +26,7 @@ export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Prop
 
   const form = { ip: ip.trim(), port: Number(port), clusterName, weight: Number(weight), ephemeral: isEphemeral };
   const json = metadataJson(metadata, isEphemeral ? STAYS : {});
-  const isComplete = form.ip && json && isWithin(port, PORT_MAX) && Number.isInteger(form.port) && isWithin(weight, WEIGHT_MAX);
+  const isComplete = form.ip && !metadataError(metadata) && isWithin(port, PORT_MAX) && Number.isInteger(form.port) && isWithin(weight, WEIGHT_MAX);
   return (
     <WriteDialog
       title={t("register")}
@@ -36,7 +36,7 @@ export function RegisterForm({ serviceKey, isEphemeral, onClose, onSaved }: Prop
       onClose={onClose}
       onDone={() => (toast(t("saved", { name: `${form.ip}:${form.port}` })), onSaved(), onClose())}
     >
-      <p class="muted">{t("registerHelp")}</p>
+      <p class="muted">{t(isEphemeral ? "registerUnchecked" : "registerHelp")}</p>
       <div class="form">
         <TextField label={t("ip")} value={ip} onInput={setIp} placeholder="10.0.0.7" isRequired hasFocus />
         <TextField label={t("port")} help={t("portHelp")} type="number" value={port} onInput={setPort} placeholder="8080" isRequired />

@@ -2,7 +2,7 @@ import { useRef, useState } from "preact/hooks";
 import { namespace } from "../../address";
 import type { Data } from "../../api/client";
 import { currentVersion } from "../../api/configs";
-import { wordReason } from "../../api/reasons";
+import { decodeReason, wordReason } from "../../api/reasons";
 import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
@@ -144,7 +144,7 @@ export function Import({ onImported }: { onImported: () => void }) {
   );
 }
 
-const explain = ({ reason, codedReason }: Imported) => wordReason(Object.fromEntries(new URLSearchParams(codedReason))) ?? reason;
+const explain = ({ reason, codedReason }: Imported) => wordReason(decodeReason(codedReason, reason)) ?? reason;
 
 const ORDER = ["refused", "changed", "new", "equal"];
 

@@ -9,12 +9,14 @@ export const t = textsOf({
   contents: ["Contents", "配置内容"],
   counts: ["{delivered} delivered, {waiting} waiting, {dropped} dropped", "已投递 {delivered}，等待 {waiting}，丢弃 {dropped}"],
   delivered: ["{name} has accepted the test event", "{name} 已接收测试事件"],
+  dingtalk: ["DingTalk", "钉钉"],
   events: ["Events", "事件"],
   eventsHelp: [
     "Empty: all. Or some of config, value, review, rollout, client, service, cluster",
     "留空表示全部，或填写 config、value、review、rollout、client、service、cluster",
   ],
   failing: ["failing", "失败"],
+  feishu: ["Feishu", "飞书"],
   format: ["Format", "格式"],
   groups: ["Groups", "分组"],
   groupsHelp: ["Separated by commas; !dubbo leaves that one out. Empty: all", "以逗号分隔；!dubbo 表示排除该分组；留空表示全部"],
@@ -48,4 +50,5 @@ export const t = textsOf({
   title: ["Webhooks", "Webhook 通知"],
   unchanged: ["Empty: it stays as it is", "留空表示不变"],
   url: ["URL", "URL 地址"],
+  wecom: ["WeCom", "企业微信"],
 });

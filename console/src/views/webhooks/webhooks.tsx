@@ -12,15 +12,16 @@ import { IconButton } from "../../components/icon_button";
 import { showSecret } from "../../components/new_secret";
 import { isAdministrator } from "../../session";
 import { confirmWrite, WriteDialog, writeAtOnce } from "../publish/dialog";
+import { useDraft } from "../publish/draft";
 import { t } from "./texts";
 
 const PATH = "/nacos/v3/admin/core/webhook";
-const FORMATS = [
+const listFormats = () => [
   { value: "standard", text: "Standard Webhooks" },
   { value: "slack", text: "Slack" },
-  { value: "dingtalk", text: "DingTalk" },
-  { value: "feishu", text: "Feishu" },
-  { value: "wecom", text: "WeCom" },
+  { value: "dingtalk", text: t("dingtalk") },
+  { value: "feishu", text: t("feishu") },
+  { value: "wecom", text: t("wecom") },
 ];
 
 type Webhook = Data<"/nacos/v3/admin/core/webhook/list", "get">[number];
@@ -80,7 +81,7 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
     <li>
       <header>
         <h2>{name}</h2>
-        <span class="tag">{FORMATS.find((each) => each.value === webhook.format)?.text}</span>
+        <span class="tag">{listFormats().find((each) => each.value === webhook.format)?.text}</span>
         {webhook.error && <span class="tag bad">{t("failing")}</span>}
         <span class="space muted" role="status">
           {isTesting && t("testing")}
@@ -107,35 +108,34 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
   );
 }
 
+const fieldsOf = (of?: Webhook) => ({
+  format: String(of?.format ?? "standard"),
+  events: of?.events.join(",") ?? "",
+  namespaces: of?.namespaces.join(",") ?? "",
+  groups: of?.groups.join(",") ?? "",
+  sendsDifferences: of?.differences ?? false,
+});
+
 function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => void }) {
-  const first = {
-    format: old?.format ?? "standard",
-    events: old?.events.join(",") ?? "",
-    namespaces: old?.namespaces.join(",") ?? "",
-    groups: old?.groups.join(",") ?? "",
-    differences: old?.differences ?? false,
-  };
   const [name, setName] = useState(old?.name ?? "");
   const [url, setUrl] = useState("");
-  const [format, setFormat] = useState(first.format);
-  const [events, setEvents] = useState(first.events);
-  const [namespaces, setNamespaces] = useState(first.namespaces);
-  const [groups, setGroups] = useState(first.groups);
-  const [differences, setDifferences] = useState(first.differences);
+  const load = old && (async () => fieldsOf((await api.get(`${PATH}/list`, {})).find((each) => each.name === name) ?? old));
+  const draft = useDraft({ first: fieldsOf(old), label: t, load });
+  const { format, events, namespaces, groups, sendsDifferences: differences } = draft.now;
   const [robotSecret, setRobotSecret] = useState("");
   const hasRobot = format === "dingtalk" || format === "feishu";
   const form = {
     name,
     ...(url && { url }),
-    ...(format !== first.format && { format }),
-    ...(events !== first.events && { events }),
-    ...(namespaces !== first.namespaces && { namespaces }),
-    ...(groups !== first.groups && { groups }),
-    ...(differences !== first.differences && { differences }),
+    ...(draft.isChanged("format") && { format }),
+    ...(draft.isChanged("events") && { events }),
+    ...(draft.isChanged("namespaces") && { namespaces }),
+    ...(draft.isChanged("groups") && { groups }),
+    ...(draft.isChanged("sendsDifferences") && { differences }),
     ...(hasRobot && robotSecret && { robotSecret }),
   };
   // Chats need no signing secret, so nobody has seen that of a webhook which was one.
-  const newSecret = format === "standard" && old?.format !== format;
+  const newSecret = format === "standard" && (!old || draft.isChanged("format"));
   const finish = (made: boolean | { secret: string }) => {
     onClose();
     if (newSecret && typeof made === "object") void showSecret(t("secretOf", { name }), t("secret"), made.secret);
@@ -146,17 +146,18 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       title={old ? t("changeNamed", { name }) : t("newWebhook")}
       action={t(old ? "save" : "add")}
       write={old ? write.put(PATH, { ...form, newSecret }) : name && url ? write.post(PATH, form) : undefined}
+      draft={draft}
       onClose={onClose}
       onDone={finish}
     >
       {!old && <TextField label={t("name")} value={name} onInput={setName} hasFocus isCode />}
       <TextField label={t("url")} {...unchanged} value={url} onInput={setUrl} isCode />
-      <SelectField label={t("format")} options={FORMATS} value={format} onInput={setFormat} />
+      <SelectField {...draft.field("format")} options={listFormats()} />
       {hasRobot && <TextField label={t("robotSecret")} {...unchanged} type="password" value={robotSecret} onInput={setRobotSecret} />}
-      <TextField label={t("events")} help={t("eventsHelp")} value={events} onInput={setEvents} isCode />
-      <TextField label={t("namespaces")} help={t("namespacesHelp")} value={namespaces} onInput={setNamespaces} isCode />
-      <TextField label={t("groups")} help={t("groupsHelp")} value={groups} onInput={setGroups} isCode />
-      <Checkbox label={t("sendsDifferences")} isChecked={differences} onChange={setDifferences} />
+      <TextField {...draft.field("events")} help={t("eventsHelp")} isCode />
+      <TextField {...draft.field("namespaces")} help={t("namespacesHelp")} isCode />
+      <TextField {...draft.field("groups")} help={t("groupsHelp")} isCode />
+      <Checkbox {...draft.box("sendsDifferences")} />
       {differences && <p class="notice">{t("maskingGuesses")}</p>}
     </WriteDialog>
   );

@@ -36,7 +36,7 @@ class AuditSearch(Parameters):
     before: int = integer("before", "Only entries with a lower id (default: all).", default=_LAST_ID)
     page_size: int = PAGE_SIZE
     user: str = text("username", "Part of the user name.", strip=True)
-    action: str = text("action", "Part of the action, such as `config.publish`.", strip=True)
+    action: str = text("action", "Part of the action, such as `config.publish`, or several with commas.", strip=True)
     object: str = text("object", "Part of the object, such as `dev:G:config/a`, or the id of a change.", strip=True)
 
 

@@ -46,7 +46,8 @@ class AuditQuery(msgspec.Struct, frozen=True):
 
     def find_needle(self) -> bytes:
         """Return bytes that the line of each match contains: the longest part that JSON does not escape."""
-        parts: list[str] = re.findall(r"[\w.:/@*-]+", f"{self.user} {self.action} {self.object}", re.ASCII)
+        action = "" if "," in self.action else self.action
+        parts: list[str] = re.findall(r"[\w.:/@*-]+", f"{self.user} {action} {self.object}", re.ASCII)
         return max(parts, key=len, default="{").encode()
 
     def matches(self, entry: AuditEntry) -> bool:
@@ -54,7 +55,7 @@ class AuditQuery(msgspec.Struct, frozen=True):
         return (
             entry.id < self.before_id
             and self.user in entry.user
-            and self.action in entry.action
+            and any(each in entry.action for each in self.action.split(","))
             and (self.object in entry.object or self.object == entry.change_id)
         )
 

@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import Values
@@ -84,10 +85,11 @@ class ConfigEdit(OfConfig, frozen=True):
                 raise CommandRefused(f"{'/'.join(self.key)} is encrypted by its clients, so it cannot refer to values")
             return filler.fill(self.key, new.content, new.type)
         if (remedy := self._flattening_remedy) and any(each.values for each in self.replaced_versions(configs)):
-            raise CommandRefused(
+            error = CommandRefused(
                 f"{'/'.join(self.key)} is a template, and this content has no references to values. Clients get the "
                 f"finished content, so do not write that back: edit `nacos-core config get --template`, or {remedy}"
             )
+            raise with_reason(error, "is-template", name=self.data_id)
         return None
 
     @property

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import Final
 
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import ConfigRefused, NacosCoreError, OverQuota, QuotaLevel
 from nacos_core.formats.validation.schema import StoredSchemaRefused
 
@@ -14,7 +15,8 @@ def hide_usage(may_read: Callable[[Key], bool], namespace: str, error: NacosCore
     """Return the error of a write, without the schema or the number of configurations if the user may not read them."""
     if isinstance(error, StoredSchemaRefused) and not may_read(error.key):
         name = "/".join(error.key[1:])
-        return ConfigRefused(f"the content of {name} does not pass the check against its schema: {NO_DETAILS}")
+        text = f"the content of {name} does not pass the check against its schema: {NO_DETAILS}"
+        return with_reason(ConfigRefused(text), "against-schema", name=error.key[2])
     if not isinstance(error, OverQuota) or error.level is QuotaLevel.SIZE:
         return error
     if may_read(("*" if error.level is QuotaLevel.CLUSTER else namespace, "*", "*")):

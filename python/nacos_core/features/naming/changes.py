@@ -145,6 +145,12 @@ class _Tagged(msgspec.Struct):
     change: str
 
 
+def find_updated(change: bytes) -> InstanceName | None:
+    """Return the instance of an encoded ``UpdateInstance``; None for other changes."""
+    is_update = msgspec.json.decode(change, type=_Tagged).change == UpdateInstance.__struct_config__.tag
+    return msgspec.json.decode(change, type=UpdateInstance).instance if is_update else None
+
+
 def may_add_data(change: bytes) -> bool:
     """Return whether an encoded change may make the metadata larger."""
     tag = msgspec.json.decode(change, type=_Tagged).change

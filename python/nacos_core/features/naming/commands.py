@@ -3,8 +3,11 @@
 import re
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from nacos_core.common.names import Key
-from nacos_core.features.naming.changes import may_add_data
+from nacos_core.domain.naming.model import Instance
+from nacos_core.features.naming.changes import find_updated, may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.old_data.rules import rules_of
@@ -99,6 +102,15 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
         naming, key = state.hub.naming, self._key
         detail = naming.service_detail(*key)
         return None if detail is None else md5(_PASSWORD.sub(b"", detail) + naming.all_instances(*key))
+
+    def read_seen(self, state: StateMachine, now_ms: int) -> str | None:
+        """Other instances come and go, and health changes, while a form is open."""
+        naming, name = state.hub.naming, find_updated(self.change)
+        if name is None:
+            return md5(_PASSWORD.sub(b"", naming.service_detail(*self._key) or b""))
+        instances = msgspec.json.decode(naming.all_instances(*self._key), type=list[Instance])
+        own = (it for it in instances if (it.ip, it.port, it.cluster) == (name.ip, name.port, name.cluster_name))
+        return digest_of([(it.weight, it.enabled, sorted(it.metadata.items())) for it in own])
 
 
 class SetSwitch(Command, frozen=True, tag="switch.set"):

@@ -13,6 +13,7 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
+from nacos_core.common.reasons import with_reason
 from nacos_core.errors import ConfigRefused
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
 
@@ -109,6 +110,14 @@ def explain_unenforced(schema: str, type: str) -> str | None:
     return f"schemas apply to the types {', '.join(DOCUMENT_TYPES)}, and the type is {type}"
 
 
+_REASONS: Final = {
+    ValidationResult.TYPE: "not-of-type",
+    ValidationResult.SCHEMA: "schema-unfit",
+    ValidationResult.CONTENT: "against-schema",
+    ValidationResult.EVADED: "evades-schema",
+}
+
+
 class StoredSchemaRefused(ConfigRefused):
     """A check against the stored schema failed. The message may quote that schema."""
 
@@ -120,9 +129,10 @@ class StoredSchemaRefused(ConfigRefused):
 def build_refusal(subject: Subject, verdict: ValidationResult, why: str) -> ConfigRefused:
     """Build the error for a failed check."""
     text = _describe_failure(subject, verdict, why)
+    error = ConfigRefused(text)
     if subject.schema and not subject.sets_schema and verdict not in (ValidationResult.TYPE, ValidationResult.EVADED):
-        return StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
-    return ConfigRefused(text)
+        error = StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
+    return with_reason(error, _REASONS.get(verdict, "not-checked"), name=subject.data_id)
 
 
 def _describe_failure(subject: Subject, verdict: ValidationResult, why: str) -> str:

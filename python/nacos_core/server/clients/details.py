@@ -91,6 +91,12 @@ def describe_own_registrations(hub: Hub, service: Key, place: Place) -> list[Row
     return rows
 
 
+def find_application(hub: Hub, client_id: str) -> str:
+    """Return the application of a client of this node; empty if it is unknown."""
+    summary = hub.naming.client_summary(client_id)
+    return "" if summary is None else _read_summary(summary).app_name or ""
+
+
 async def list_connected(hub: Hub) -> list[Row]:
     """Return the clients that are connected to this node.
 

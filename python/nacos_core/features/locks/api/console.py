@@ -9,6 +9,7 @@ from nacos_core.features.locks.model import MUTEX, ClaimedLock, Lock, owner_name
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.proposals import Result
 from nacos_core.server.call import Call, Deferred
+from nacos_core.server.clients.details import find_application
 from nacos_core.server.endpoint import DELETE, GET, endpoint
 from nacos_core.server.forecasts import Outdated, is_forecast
 from nacos_core.server.numbers import integer
@@ -45,6 +46,8 @@ class HeldLock(msgspec.Struct, rename="camel"):
     type: str
     owner_id: str
     """The owner that the client has named, such as one of its threads; may be empty."""
+    application: str
+    """Empty unless its client is connected to this member."""
     count: int
     """Acquisitions that were not released yet."""
     waiter_count: int
@@ -70,6 +73,8 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
     locks = context.state[Locks]
     found: list[Lock] = []
     shown: list[HeldLock] = []
+    own = context.cluster.node_id, context.cluster.incarnation
+    client_ids = dict(context.hub.connections.clients())
 
     def add(lock: Lock) -> None:
         if asked.part in lock.key and now_ms < lock.expires_ms:
@@ -77,6 +82,8 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
 
     def show(lock: Lock) -> None:
         owner_id, count = (lock.claimant.name, lock.count) if isinstance(lock, ClaimedLock) else ("", 1)
+        link = lock.claimant.link if isinstance(lock, ClaimedLock) else None
+        client_id = client_ids.get(link.connection) if link and (link.node_id, link.incarnation) == own else None
         queue = locks.waiters(lock.name)
         waiters = [
             LockWaiter(owner_name(each.claimant.user, each.claimant.address), each.claimant.name, each.since_ms)
@@ -90,6 +97,7 @@ async def list_locks(call: Call, asked: FindLocks) -> FoundLocks:
             token=lock.token,
             type=lock.name[0],
             owner_id=owner_id,
+            application=find_application(context.hub, client_id) if client_id else "",
             count=count,
             waiter_count=len(queue),
             waiters=waiters,

@@ -70,6 +70,7 @@ class ChangedCluster(Parameters):
     PUT("/nacos/v3/admin/ns/cluster", "/nacos/v3/console/ns/service/cluster"),
     access="permission",
     response=str,
+    has_forecast=True,
 )
 def update_cluster(call: Call, asked: ChangedCluster) -> Deferred:
     """Set the health check and the metadata of a cluster. Omitted metadata and fields of the check keep their value."""

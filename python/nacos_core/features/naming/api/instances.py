@@ -111,7 +111,9 @@ def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
         text = f"service not found, namespace: {asked.service[0]}, service: {grouped(asked.service)}"
         raise RequestError(400, SERVICE_ABSENT, text)
     stops = asked.enabled is False or asked.weight == 0
-    check_last_serving(call, asked.service, [(name.ip, name.port, name.cluster_name)] if stops else [])
+    stopped = [(name.ip, name.port, name.cluster_name)] if stops else []
+    ends_drain = asked.enabled and is_drained(call, asked.service, name.ip, name.port)
+    check_last_serving(call, asked.service, stopped, goes_on=not ends_drain)
     return _update(call, asked, name)
 
 

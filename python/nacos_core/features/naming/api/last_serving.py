@@ -15,11 +15,14 @@ from nacos_core.server.objections import read_confirmed, require_confirmed
 _read_instances = msgspec.json.Decoder(list[Instance]).decode
 
 
-def check_last_serving(call: Call, service: Key, stopped: Iterable[tuple[str, int, str]]) -> None:
+def check_last_serving(
+    call: Call, service: Key, stopped: Iterable[tuple[str, int, str]], *, goes_on: bool = False
+) -> None:
     """End a forecast, and refuse an unconfirmed write of the console. Call it before anything is changed.
 
     Args:
         stopped: address, port and cluster of the instances that get no requests afterwards.
+        goes_on: the rest of the handler only proposes a write, so a forecast without an objection goes on to that.
     """
     if "x-nacos-console" not in call.request.headers and not is_forecast(call.request):
         return
@@ -29,6 +32,6 @@ def check_last_serving(call: Call, service: Key, stopped: Iterable[tuple[str, in
     if serving and serving.issubset(stopped):
         text = f"no other instance of {service[2]} is serving, so calls to it will fail"
         objections.append(Objection("last-serving", text, "start another instance first", "/".join(service)))
-    if is_forecast(call.request):
+    if is_forecast(call.request) and (objections or not goes_on):
         raise Foreseen(Picture("", objections=objections))
     require_confirmed(objections, read_confirmed(call.request))

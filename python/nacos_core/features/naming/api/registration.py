@@ -4,6 +4,9 @@ from typing import Final
 
 from nacos_core._core import HttpRequest, InstanceRemoved
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.common.objections import Objection
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER
+from nacos_core.features.naming.api.instances import find_registered
 from nacos_core.features.naming.api.parameters import (
     CLUSTER,
     GROUP_INPUT,
@@ -19,8 +22,11 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.changes import InstanceName, Pairs
 from nacos_core.features.naming.instance_log import NoteRemoval
+from nacos_core.results.meetings import Picture
+from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
+from nacos_core.server.forecasts import Foreseen
 from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, optional_flag, text
 
 
@@ -90,6 +96,15 @@ class ListedNames(Parameters):
     group: str = composed(lambda call, namespace, group: group or "", NAMESPACE_ID_INPUT, GROUP_INPUT)
 
 
+def _foresee_registration(call: Call, asked: RegisteredInstance) -> None:
+    cluster, address = asked.cluster or DEFAULT_CLUSTER, f"{asked.ip}:{asked.port}"
+    text = f"{address} is registered in the cluster {cluster} already, so it would be replaced or listed twice"
+    names = {"address": address, "cluster": cluster}
+    objection = Objection("is-registered", text, "change that instance", "/".join(asked.service), arguments=names)
+    is_known = any(each.cluster == cluster for each in find_registered(call, asked.service, asked.ip, asked.port))
+    raise Foreseen(Picture("", objections=[objection] if is_known else []))
+
+
 _REGISTER: Final = "Register an instance."
 _DEREGISTER: Final = "Deregister an instance, also if it is not registered."
 _BEAT: Final = "Keep an ephemeral instance alive. A beat that describes an unknown instance registers it."
@@ -105,6 +120,7 @@ register = core_endpoint(
     "Register an instance, or with `heartBeat` keep it alive.",
     POST("/nacos/v3/client/ns/instance", "/nacos/v3/admin/ns/instance"),
     parameters=RegisteredOrBeatingInstance,
+    foresee=_foresee_registration,
 )
 deregister = core_endpoint(
     _DEREGISTER,

@@ -155,6 +155,7 @@ class ChangedService(Parameters):
     PUT("/nacos/v3/admin/ns/service", "/nacos/v3/console/ns/service"),
     access="permission",
     response=str,
+    has_forecast=True,
 )
 def update_service(call: Call, asked: ChangedService) -> Deferred:
     """Set the threshold, the metadata or the selector of a service. Omitted ones keep their value."""

@@ -51,7 +51,7 @@ def test_forecast_has_the_answers_of_its_write_and_stores_nothing(team: Team) ->
     assert (team.ann.content(), team.admin.do("GET", f"{REQUEST}/list")["totalCount"]) == (OLD, 0)
 
 
-def test_route_without_a_forecast_does_not_run(team: Team) -> None:
+def test_forecast_of_a_route_of_the_core_does_not_run_it(team: Team) -> None:
     instance = {"serviceName": "orders", "ip": "10.0.0.1", "port": 80}
     assert foresee(team.admin, "POST", "/nacos/v3/admin/ns/instance", **instance).json["data"]["seen"] == ""
     assert team.admin.ask("GET", "/nacos/v3/admin/ns/instance", **instance).status == 404
@@ -150,3 +150,46 @@ def test_follower_foresees_and_binds_a_write(tmp_path: Path) -> None:
         seen = foresee(leader, "POST", CONFIG, **fields, content=NEW).json["data"]["seen"]
         assert send(follower, "POST", CONFIG, seen, **fields, content=NEW).status == 200
         assert leader.content(**fields) == NEW
+
+
+SERVICE = {"serviceName": "orders"}
+INSTANCE = SERVICE | {"ip": "10.0.0.1", "port": 80, "ephemeral": "false"}
+CLUSTER = SERVICE | {"clusterName": "DEFAULT", "checkPort": 80, "useInstancePort4Check": "true"}
+
+
+@pytest.mark.parametrize(
+    ("path", "fields"),
+    [("service", SERVICE), ("instance", INSTANCE), ("cluster", CLUSTER | {"healthChecker": '{"type":"NONE"}'})],
+)
+def test_naming_write_is_bound_to_its_own_object(team: Team, path: str, fields: dict[str, object]) -> None:
+    path, mine = f"/nacos/v3/admin/ns/{path}", fields | {"metadata": "mine=1"}
+    team.admin.do("POST", "/nacos/v3/admin/ns/instance", **INSTANCE)
+    seen = foresee(team.admin, "PUT", path, **mine).json["data"]["seen"]
+    team.admin.do("PUT", path, **fields, metadata="theirs=1")
+    assert send(team.admin, "PUT", path, seen, **mine).status == 409
+    seen = foresee(team.admin, "PUT", path, **mine).json["data"]["seen"]
+    team.admin.do("POST", "/nacos/v3/admin/ns/instance", **INSTANCE | {"ip": "10.0.0.2"})
+    assert send(team.admin, "PUT", path, seen, **mine).status == 200
+
+
+def test_second_registration_has_an_objection(team: Team) -> None:
+    def find_codes(**more: object) -> list[str]:
+        picture = foresee(team.admin, "POST", "/nacos/v3/admin/ns/instance", **INSTANCE | more).json["data"]
+        return [each["code"] for each in picture["objections"]]
+
+    assert find_codes() == find_codes() == []
+    team.admin.do("POST", "/nacos/v3/admin/ns/instance", **INSTANCE)
+    assert (find_codes(), find_codes(port=81), find_codes(clusterName="b")) == (["is-registered"], [], [])
+    assert foresee(team.add("eve", prod="r"), "POST", "/nacos/v3/admin/ns/instance", **INSTANCE).status == 403
+
+
+def test_refusals_of_forms_have_codes(team: Team) -> None:
+    def find_reason(user: User, path: str, **fields: object) -> str:
+        headers = {"accessToken": user.token, "Nacos-Error": "1"}
+        answer = call_http(user.port, "POST", path.replace("/v3/", "/v3/console/forecast/"), fields, headers=headers)
+        return answer.headers["nacos-reason"]
+
+    assert find_reason(team.ann, "/nacos/v3/auth/user", username="x") == "code=for-administrator"
+    assert find_reason(team.add("eve", prod="r"), CONFIG, **KEY, content=NEW) == "code=no-right"
+    checked = {"dataId": "a.json", "groupName": "G", "type": "json", "schema": '{"type":"array"}', "content": "{}"}
+    assert find_reason(team.admin, CONFIG, **checked) == "code=against-schema&name=a.json"

@@ -96,7 +96,7 @@ class Pictures:
         for write in writes:
             items.add(state, write.command)
             others = (each for each in walk(write.command, state) if not isinstance(each, OfConfig))
-            digests.update(each.digest(state, now_ms) for each in others)
+            digests.update(each.read_seen(state, now_ms) for each in others)
             yield
         for key in sorted(items.keys):
             states.append((key, self._read_item(request, key)))
