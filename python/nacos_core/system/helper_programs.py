@@ -64,8 +64,10 @@ def load_compiled(name, source):
         return None
 
 sys.meta_path.insert(0, Loader())
+gc.disable()
 program = importlib.import_module(main)
 gc.freeze()
+gc.enable()
 gc.set_threshold(20_000)  # a tree has many objects, but no cycles
 if sys.argv[1:]:
     sys.stderr = None  # nobody reads the pipe before the end, so warnings could fill it
