@@ -15,8 +15,8 @@ from nacos_core.common.objections import Objection
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import check_key
 from nacos_core.domain.namespaces import NamespaceAbsent
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused, ConfigRefused, OverQuota, read_refusal
-from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.applies import write_apply
 from nacos_core.features.config.api.bulk_writes import apply_bulk, label_bulk
@@ -24,6 +24,7 @@ from nacos_core.features.config.change_sets import CHANGES_BYTES_MAX, ApplyChang
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.versions import list_differences
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.replication.proposals import Result
@@ -199,7 +200,7 @@ async def _drop_equal(call: Call, commands: list[PublishConfig], whole: ApplyCha
             old is None
             or not is_comparable
             or list_differences(old, command)
-            or context.state[Rollouts].find_active(key)
+            or find_release(context.hub.configs, key, RELEASE)
         ):
             kept.append(pair)
 
