@@ -335,7 +335,7 @@ def test_restricted_user_gets_reviews_and_refusals(guarded, accounts, open_view,
     page = open_view(f"config?namespace={namespace}&group=OTHER&name={NAME}", guarded)
     log_in(page, ann)
     dialog = ask(page, "Delete")
-    expect(dialog).to_contain_text("The node would refuse this change")
+    expect(dialog).to_contain_text("You lack the permission for this")
     expect(dialog.get_by_role("button", name="Delete")).to_be_disabled()
 
     def request_review(view: str, prepare: Callable[[], object], action: str) -> None:
