@@ -1,6 +1,8 @@
 """``python -m nacos_core`` and ``nacos-core``. Unlike ``cli.main``, which programs may call, it owns the process."""
 
+import atexit
 import gc
+import os
 import sys
 
 _FIRST_COLLECTION_COUNT = 250_000
@@ -21,6 +23,21 @@ def main() -> int:
         gc.freeze()  # the interpreter would search all objects for cycles, several times
 
 
+def run() -> None:
+    """Do as ``main``, and end the process. A command ends without freeing its modules one by one."""
+    codes: list[int] = []
+
+    @atexit.register  # the first handler runs last, after those of the libraries
+    def leave() -> None:
+        if codes and "nacos_core.node" not in sys.modules:
+            sys.stdout.flush()
+            sys.stderr.flush()
+            os._exit(codes[0])
+
+    codes.append(main())
+    sys.exit(codes[0])
+
+
 def _postpone_collection() -> None:
     usual = gc.get_threshold()
 
@@ -33,4 +50,4 @@ def _postpone_collection() -> None:
 
 
 if __name__ == "__main__":
-    raise SystemExit(main())
+    run()

@@ -91,6 +91,7 @@ __all__ = [
     "find_key_error",
     "find_named_attributes",
     "find_whole_values",
+    "generate_load",
     "has_more_values",
     "parse_metadata",
     "read_flag",

@@ -52,9 +52,12 @@ def test_frozen_application_does_not_start_itself(monkeypatch):
 
 
 def test_only_the_launcher_starts_the_interpreter():
-    """The guard of ``sync`` is no such program: it gets no input, and must start without any library."""
+    """The guard of ``sync`` is no such program: it gets no input, and must start without any library.
+
+    Nor is the generator of ``bench``: it is the core itself, and starts within a minute of its command.
+    """
     users = {path.name for path, text in TEXTS.items() if "sys.executable" in text}
-    assert users == {"helper_programs.py", "guarded_file.py"}
+    assert users == {"helper_programs.py", "guarded_file.py", "loads.py"}
 
 
 def test_program_without_limits_logs_why_it_has_ended(caplog):

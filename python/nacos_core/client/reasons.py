@@ -8,8 +8,6 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from nacos_core.client.binding.model import relax
-
 _NAMED_COUNT: Final = 5
 _PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
 """The place in an error of msgspec, and those in the text that ``validation`` makes of an error of pydantic."""
@@ -45,6 +43,8 @@ def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) 
 
 def explain_loss(steps: Iterable[str], declared: Collection[str]) -> str:
     """Return the reason for a field whose key seems to be misspelled now."""
+    from nacos_core.client.binding.model import relax  # commands do without it
+
     names = {relax(each): each for each in declared}
     name = ".".join(each if each in declared else names.get(relax(each), "*") for each in steps)
     return f"{name} has lost its value, and a similar key is new: is it misspelled or wrongly indented?"

@@ -28,8 +28,8 @@ class Forecast(msgspec.Struct, frozen=True, rename="camel"):
 class ForeseenItem(msgspec.Struct, frozen=True, rename="camel"):
     """A configuration that a write concerns."""
 
-    namespace_id: str
-    group_name: str
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
     data_id: str
     effect: Literal["creates", "changes", "removes"]
     gray_name: str = ""

@@ -227,7 +227,7 @@ async def test_refused_commands_are_freed() -> None:
             connections = SimpleNamespace(reply_http=lambda connection, *_: replied.append(connection))
             hub = SimpleNamespace(connections=connections)
             context = cast("Context", SimpleNamespace(background=background, hub=hub, wall_clock=int))
-            request = cast("HttpRequest", SimpleNamespace(connection=7, call=1, path="/"))
+            request = cast("HttpRequest", SimpleNamespace(connection=7, call=1, path="/", headers={}))
             Call(context, request, 3, style_of("/")).start(work)
             while not replied:
                 await trio.lowlevel.checkpoint()

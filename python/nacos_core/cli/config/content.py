@@ -5,14 +5,14 @@ import os
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, combine, option
 from nacos_core.cli.shared.questions import settle_objections
-from nacos_core.cli.shared.remote import Handler, live_names
+from nacos_core.cli.shared.remote import Handler
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.administration.files import decode_text, read_bytes
 from nacos_core.domain.config.objections import object_to_file_name
@@ -23,10 +23,6 @@ from nacos_core.system.platforms import PLATFORM
 if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
     from nacos_core.client.administration.terms import Terms
-
-_DATA_IDS: Final = live_names(lambda client, typed: (each.data_id for each in client.config.list(f"{typed}*")))
-
-data_id_argument: Final = argument("data_id", shell_complete=_DATA_IDS)
 
 
 def content_options(default_type: str) -> Callable[[Handler], Handler]:

@@ -3,7 +3,7 @@
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.cli.config.content import data_id_argument
+from nacos_core.cli.config.arguments import data_id_argument
 from nacos_core.cli.shared.commands import command
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import in_group

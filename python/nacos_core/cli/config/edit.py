@@ -13,7 +13,8 @@ from msgspec.structs import replace
 import nacos_core
 from nacos_core.cli.changes.following import report_change, settle
 from nacos_core.cli.config import kept_text, merging
-from nacos_core.cli.config.content import data_id_argument, print_difference
+from nacos_core.cli.config.arguments import data_id_argument
+from nacos_core.cli.config.content import print_difference
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import command, flag, option
 from nacos_core.cli.shared.remote import in_group, require_namespace

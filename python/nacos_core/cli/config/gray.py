@@ -3,7 +3,8 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.cli.changes.following import report_write, settle
-from nacos_core.cli.config.content import content_options, data_id_argument, take_content
+from nacos_core.cli.config.arguments import data_id_argument
+from nacos_core.cli.config.content import content_options, take_content
 from nacos_core.cli.shared.commands import Group, argument, check_choice, combine, flag, option
 from nacos_core.cli.shared.remote import in_group
 from nacos_core.cli.shared.writing import force_option, message_option, reviewed

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 import nacos_core
 from nacos_core.cli.changes.following import report_change, settle
-from nacos_core.cli.config.content import data_id_argument
+from nacos_core.cli.config.arguments import data_id_argument
 from nacos_core.cli.config.key_input import read_values
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, combine, flag, option

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from nacos_core.cli.changes.following import report_change, settle
-from nacos_core.cli.config.content import data_id_argument
+from nacos_core.cli.config.arguments import data_id_argument
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, check_choice, combine, command, flag, option
 from nacos_core.cli.shared.exit_codes import DONE, judge_comparison

@@ -279,7 +279,7 @@ def test_readme_is_a_configuration_only_if_it_is_listed(server: nacos_core.testi
 @pytest.mark.external
 def test_sparse_checkout_prunes_nothing(server: nacos_core.testing.Server, folder: Folder) -> None:
     need("git")
-    assert folder.run("export") == 0
+    assert folder.run("export", "--reveal") == 0
     for arguments in ("init", "add .", "update-index --skip-worktree nacos/configs/pay/old.txt"):
         subprocess.run(["git", *arguments.split()], cwd=folder.path.parent, env=clean_environment(), check=True)
     for name in ("a.yaml", ".metadata.yml"):

@@ -239,7 +239,7 @@ def test_user_sees_only_what_it_may_read(tmp_path, connect):
         wait_until(lambda: ask(node, "attention", accounts.token)["services"])
         found = ask(node, "callers", token)
         assert (found["callers"], found["callees"], found["hiddenCount"]) == ([], [], 1)
-        nothing = {"services": [], "totalCount": 0, "missingMembers": [], "largeLists": []}
+        nothing = {"services": [], "totalCount": 0, "missingMembers": [], "largeLists": [], "smallLosses": []}
         assert ask(node, "attention", token) == nothing
         assert ask(node, "service/configs", token) == {"configs": [], "totalCount": 0, "missingMembers": []}
         for user, names in ((accounts.token, ["vault"]), (token, [])):

@@ -81,9 +81,7 @@ class Pictures:
         picture = Picture(
             seen,
             is_unchanged=forecast.is_unchanged and may_compare and bool(items.written),
-            items=[
-                it for it in found if may_view(self._context, request, (it.namespace_id, it.group_name, it.data_id))
-            ],
+            items=[it for it in found if may_view(self._context, request, (it.namespace, it.group, it.data_id))],
             meetings=forecast.meetings,
             objections=select_unconfirmed(objections, writes[0].confirmed),
             warnings=[text for each in writes for text in each.warnings],
