@@ -24,6 +24,8 @@ from nacos_core.results.naming import Attention
 
 _REMOVAL_ROUNDS_COUNT: Final = 20
 _REMOVAL_PAUSE_SECONDS: Final = 0.25
+_EMPTY_SERVICE_SECONDS: Final = 90.0
+"""r-nacos keeps a namespace until its empty services have expired."""
 _ATTENTION: Final = "/nacos/v3/admin/ns/attention"
 _METRICS: Final = {3: "/nacos/v3/admin/ns/ops/metrics", 1: "/nacos/v1/ns/operator/metrics"}
 _CONNECTIONS: Final = {3: "/nacos/v3/admin/core/loader/current", 1: "/nacos/v2/core/loader/current"}
@@ -125,8 +127,16 @@ async def _remove_with_data(server: AnyServer, id: str) -> None:
         await anyio.sleep(_REMOVAL_PAUSE_SECONDS)
     if server.is_own:
         await _dismiss_services(server, id)
-    with suppress(NotFound):  # Ctrl-C came before it was created
-        await server.remove_namespace(id)
+    deadline = anyio.current_time() + _EMPTY_SERVICE_SECONDS
+    while True:
+        try:
+            return await server.remove_namespace(id)
+        except NotFound:  # Ctrl-C came before it was created
+            return None
+        except ServerRefused:
+            if not server.is_rnacos or anyio.current_time() > deadline:
+                raise
+        await anyio.sleep(1)
 
 
 async def _dismiss_services(server: AnyServer, id: str) -> None:

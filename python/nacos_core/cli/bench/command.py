@@ -42,7 +42,7 @@ def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
             with out.progress(load.name) as show:
                 show(len(found), len(LOADS))
                 found.append(measure(load, target, seconds))
-    _print(out, name, found)
+        _print(out, name, found)  # also if the namespace cannot be removed
     return REFUSED if any(each.errors_count for each in found) else DONE
 
 
