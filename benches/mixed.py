@@ -5,7 +5,9 @@ It takes about four minutes, on Linux.
 
 import contextlib
 import re
+import signal
 import socket
+import sys
 import tempfile
 import time
 import urllib.request
@@ -46,7 +48,8 @@ def measure_table(generator: Path, folder: Path) -> str:
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(started(this_cluster, folder))
         content = make_content("yaml", 1000, has_secrets=False)
-        store_all(cluster.leader(), "many", {f"{it}.yaml": f"id: {it}\n{content}" for it in range(CONFIGS_COUNT)})
+        contents = {f"{it}.txt": f"id: {it}\n{content}" for it in range(CONFIGS_COUNT)}
+        store_all(cluster.leader(), "many", contents, "text")  # an import of YAML would parse each one
         progress("the configurations are stored")
         wait_equal(cluster, stack.enter_context(fleet(tools, cluster)))
         progress("the instances are registered")
@@ -70,5 +73,6 @@ def measure_table(generator: Path, folder: Path) -> str:
 
 if __name__ == "__main__":
     raise_open_files_limit()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the nodes are stopped
     with tempfile.TemporaryDirectory() as temporary:
         print(measure_table(find_load(None, CHECKOUT), Path(temporary)))

@@ -61,9 +61,9 @@ def run_node(*options: str) -> Iterator[Node]:
         yield node
 
 
-def store_all(node: Node, namespace: str, contents: Mapping[str, str]) -> None:
-    """Create a namespace with these configurations of YAML."""
-    configs = [Config("DEFAULT_GROUP", name, text, "yaml") for name, text in contents.items()]
+def store_all(node: Node, namespace: str, contents: Mapping[str, str], type: str = "yaml") -> None:
+    """Create a namespace with these configurations."""
+    configs = [Config("DEFAULT_GROUP", name, text, type) for name, text in contents.items()]
     with nacos_core.connect(node.address.http, request_timeout_seconds=120) as client:
         client.namespaces.create(namespace)
     for start in range(0, len(configs), _ARCHIVE_COUNT):
