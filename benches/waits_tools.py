@@ -25,7 +25,8 @@ from nacos_core.client.any_server.model import Config
 FORMATS = ("yaml", "properties", "json")
 PASSWORD = "waits-Password-1"
 _PARTS = ("billing", "catalog", "checkout", "ledger", "loyalty", "pricing", "routing", "shipping")
-_ARCHIVE_COUNT = 5000
+_ARCHIVE_COUNT = 2000
+"""A larger archive is no single change, and is written slowly, one by one."""
 
 type Action = Callable[[int], object]
 """Gets the number of its call."""

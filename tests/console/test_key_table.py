@@ -133,7 +133,7 @@ def test_keys_are_scheduled(node: NodeProcess, open_view: OpenView) -> None:
     page.get_by_label("Reason").fill("at night")
     page.get_by_label("Apply at").fill(f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M}")
     button(page, "Schedule").click()
-    expect(page.get_by_text("Scheduled", exact=True)).to_be_visible()
+    expect(page.get_by_text("Scheduled ·")).to_be_visible()
     assert published(node, namespace, "a.yaml")["content"] == CONTENT
 
 

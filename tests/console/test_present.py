@@ -287,6 +287,7 @@ def test_request_follows_its_renewal_and_an_open_dialog_does_not(guarded, accoun
     ann.do("PUT", REQUEST, id=id, revision=1, renew="true")
     expect(page.locator("pre")).to_contain_text("-port: 3")
     approve.click()
+    expect(dialog.get_by_role("button", name="Approve")).to_be_enabled()  # it has its forecast
     ann.request("port: 4\n", **key, reviewId=id)
     expect(page.locator("pre")).to_contain_text("+port: 4")
     expect(page.get_by_text("Read revision 3 before you decide")).to_be_visible()
