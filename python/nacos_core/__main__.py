@@ -9,6 +9,14 @@ _FIRST_COLLECTION_COUNT = 250_000
 """New objects before the first garbage collection: more than the imports of a node create, nearly all of which stay."""
 
 
+class _OnlyForGrpc:
+    """Hides h2 from httpcore2, which imports it wherever it can. Commands speak HTTP/2 only for gRPC."""
+
+    def find_spec(self, name: str, path: object, target: object = None) -> None:
+        if name == "h2" and "nacos_core.client.grpc_engine" not in sys.modules:
+            raise ModuleNotFoundError(name=name)
+
+
 def main() -> int:
     """Run the command line, without the work that only delays the start and the end of a process."""
     _postpone_collection()
@@ -17,6 +25,7 @@ def main() -> int:
 
     if cli.find_tool(sys.argv[1:]) in TOOLS.keys() - WITH_TRIO:
         sys.modules.setdefault("trio", None)  # type: ignore[arg-type]  # httpcore2 imports it wherever it can
+        sys.meta_path.insert(0, _OnlyForGrpc())
     try:
         return cli.main()
     finally:

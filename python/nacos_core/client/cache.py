@@ -4,7 +4,6 @@ Each configuration and each list of instances has its own file. Files are replac
 the old or the new content. Unreadable files are ignored.
 """
 
-import hashlib
 import logging
 import re
 from collections.abc import Callable
@@ -15,7 +14,7 @@ import msgspec
 
 from nacos_core.client.threads import run_sync
 from nacos_core.common.names import Key
-from nacos_core.common.windows_names import is_device
+from nacos_core.common.windows_names import DEVICE
 from nacos_core.system.atomic_file import replace_atomically, retry_while_in_use
 from nacos_core.system.platforms import PLATFORM
 
@@ -77,10 +76,12 @@ class Cache:
         return entry.value if entry.key == key else None
 
     def _path(self, kind: str, key: Key) -> Path:
+        import hashlib  # see ``opening.import_all``
+
         assert self._folder is not None
         digest = hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:_DIGEST_CHARACTERS]
         readable = re.sub(r"[^a-zA-Z0-9._-]", "_", key[2])[:_NAME_CHARACTERS]
-        if PLATFORM.has_windows_names and is_device(readable):
+        if PLATFORM.has_windows_names and DEVICE.fullmatch(readable):
             readable = f"_{readable}"
         return self._folder / kind / f"{readable}-{digest}.json"
 

@@ -1,6 +1,5 @@
 """Configurations over gRPC: read, publish, remove and watch."""
 
-import hashlib
 import math
 from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
@@ -206,6 +205,8 @@ class ConfigClient:
             if cas_md5 and (isinstance(error, CasMismatch) or _NACOS_MISMATCH in str(error)):
                 raise (AlreadyExists if create_only else CasMismatch) from None
             raise
+        import hashlib  # see ``opening.import_all``
+
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         self._own_writes.note((group, data_id), partial(_follows_publication, md5, cas_md5))
         return md5

@@ -4,7 +4,7 @@ import shlex
 import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import replace
+from copy import replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from typing import Final, Literal, NamedTuple, TypeAlias

@@ -7,10 +7,10 @@ import struct
 from collections import deque
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
+import msgspec
 from h2 import events as h2_events
 from h2.config import H2Configuration
 from h2.connection import H2Connection
@@ -52,16 +52,15 @@ _GOAWAY_NUMBERS: Final = struct.Struct(">II")
 """The last accepted call, and an error code."""
 
 
-@dataclass(slots=True)
-class _Call:
+class _Call(msgspec.Struct, eq=False):
     path: bytes
     is_urgent: bool = False
     number: int = 0
     stream_id: int = 0
     """0 while it waits. HTTP/2 numbers streams in the order in which they open, and urgent calls overtake others."""
-    unsent: deque[memoryview] = field(default_factory=deque)
-    reader: MessageReader = field(default_factory=MessageReader)
-    last_headers: dict[bytes, bytes] = field(default_factory=dict)
+    unsent: deque[memoryview] = msgspec.field(default_factory=deque)
+    reader: MessageReader = msgspec.field(default_factory=MessageReader)
+    last_headers: dict[bytes, bytes] = msgspec.field(default_factory=dict)
 
 
 class _Http2(H2Connection):

@@ -284,6 +284,7 @@ def import_all() -> None:
     """Import the parts that most commands do without, so that no call of an application waits for them."""
     for name in ("building", "grpc_engine"):
         import_module(f"nacos_core.client.{name}")
+    import_module("hashlib")
 
 
 async def _run_within(scope: anyio.CancelScope, run: Callable[[], Awaitable[None]]) -> None:

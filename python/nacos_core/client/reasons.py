@@ -8,11 +8,13 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from nacos_core.common.patterns import compile_later
+
 _NAMED_COUNT: Final = 5
-_PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
+_PLACES: Final = compile_later(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
 """The place in an error of msgspec, and those in the text that ``validation`` makes of an error of pydantic."""
-_MISSING: Final = re.compile(r"^Object missing required field `([^`]*)`")
-_EXPECTED: Final = re.compile(
+_MISSING: Final = compile_later(r"^Object missing required field `([^`]*)`")
+_EXPECTED: Final = compile_later(
     r"(?:^Expected `|: Input should be a valid )(int|integer|float|number|bool|boolean|str|string|array|list|object)\b"
 )
 

@@ -2,9 +2,10 @@
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
 from typing import Final
 from urllib.parse import urlsplit
+
+import msgspec
 
 from nacos_core import limits
 from nacos_core.common.addresses import join_address
@@ -16,8 +17,7 @@ _WEB_PORTS: Final = {"http": 80, "https": 443}
 _PATH: Final = re.compile(r"(/(?!\.\.?(/|$))[A-Za-z0-9._~%@+=-]+)*")
 
 
-@dataclass(frozen=True, slots=True)
-class ServerAddress:
+class ServerAddress(msgspec.Struct, frozen=True):
     """Address of a server. The gRPC port is the HTTP port plus an offset (protocol/grpc.md section 1)."""
 
     host: str

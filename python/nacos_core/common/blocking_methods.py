@@ -220,13 +220,12 @@ def _in_place_of[Result](method: Callable[..., object]) -> Callable[[Callable[..
 
     A context manager sees its arguments only at ``with``. So a callback, which other clients take, would be ignored.
     """
-    expected = signature(method, annotation_format=Format.FORWARDREF)
 
     def decorate(make_manager: Callable[..., Result]) -> Callable[..., Result]:
         @wraps(method)
         def call(part: object, /, *arguments: Any, **named: Any) -> Result:
             try:
-                expected.bind_partial(part, *arguments, **named)
+                signature(method, annotation_format=Format.FORWARDREF).bind_partial(part, *arguments, **named)
             except TypeError as error:
                 raise TypeError(f"{method.__name__}(): {error}. Use its result in a `with` block") from None
             return make_manager(part, *arguments, **named)

@@ -1,7 +1,6 @@
 """The options that name a running server, and the client that they open."""
 
 import os
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from functools import partial, wraps
@@ -16,6 +15,7 @@ from nacos_core.cli.shared.commands import combine, flag, option
 from nacos_core.cli.shared.own_node import find_own_node
 from nacos_core.cli.shared.target import Target
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.patterns import compile_later
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -39,10 +39,10 @@ _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe
 """All other commands name their target in a terminal."""
 _HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "wait", "report", "backup")
 """All other commands may write, so they refuse a target that is in doubt."""
-_LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
+_LOGIN_IN_URL: Final = compile_later(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
-_PLAIN_NAME: Final = re.compile(r"[\w.:@/-]+")
+_PLAIN_NAME: Final = compile_later(r"[\w.:@/-]+")
 """A shell would expand other characters in the names of a server."""
 
 

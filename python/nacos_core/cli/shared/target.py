@@ -5,7 +5,6 @@ and the client library do not know how the user has named the target. They write
 printer completes it.
 """
 
-import re
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Final, NamedTuple
@@ -13,11 +12,12 @@ from typing import Final, NamedTuple
 import click
 
 from nacos_core.cli.catalog import TOOLS
+from nacos_core.common.patterns import compile_later
 from nacos_core.system.platforms import PLATFORM
 
-_COMMAND: Final = re.compile(r"(?<=`)nacos-core [^`]+(?=`)|(?:^|(?<=^  )|(?<=^undo: ))nacos-core .+")
+_COMMAND: Final = compile_later(r"(?<=`)nacos-core [^`]+(?=`)|(?:^|(?<=^  )|(?<=^undo: ))nacos-core .+")
 """A command in backticks, or on a line of its own."""
-_PLAIN_WORD: Final = re.compile(r"[\w.:/-]+")
+_PLAIN_WORD: Final = compile_later(r"[\w.:/-]+")
 _LOCAL_TOOLS: Final = ("context", "dev", "restore")
 """They ask no server, and some of them cannot be imported without the core."""
 _PLACE: Final = ("--namespace", "--group")

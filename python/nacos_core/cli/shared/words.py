@@ -3,7 +3,6 @@
 ``-1`` and ``- a`` are arguments. An option is never a value: ``-m $UNSET --dry-run`` must not write.
 """
 
-import re
 from collections import deque
 from collections.abc import Sequence
 from typing import Final
@@ -11,9 +10,10 @@ from typing import Final
 import click
 
 from nacos_core.cli.shared.guesses import MEANT_OPTIONS, hint_at_surplus
+from nacos_core.common.patterns import compile_later
 from nacos_core.common.suggestions import guess_of
 
-_NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
+_NUMBER: Final = compile_later(r"-\d+|-\d*\.\d+")
 
 
 class Words:

@@ -1,7 +1,6 @@
 """Warnings of administration, and wording that it shares with the commands."""
 
 import logging
-import re
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -10,6 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.spelling import option
+from nacos_core.common.patterns import compile_later
 
 if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeRow
@@ -50,9 +50,9 @@ _ARGUMENTS: Final = {
     "--same-content": "content=None",
 }
 """The argument for each option of a command. Options of servers, such as ``--auth``, have none."""
-_OPTION: Final = re.compile(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
+_OPTION: Final = compile_later(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
 """An option with its placeholder. A whole command in backticks matches too, so that it stays as it is."""
-_ON_CHANGE: Final = re.compile(r"nacos-core changes (renew|show|submit|undo|withdraw) ([a-z]+-\d+)")
+_ON_CHANGE: Final = compile_later(r"nacos-core changes (renew|show|submit|undo|withdraw) ([a-z]+-\d+)")
 """Pasted from the log of a program, such a command could reach another cluster."""
 
 

@@ -19,8 +19,8 @@ from nacos_core.common.items import Items
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
 from nacos_core.common.suggestions import guess_of
-from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import SettingsError
+from nacos_core.limits import CHANGE_MESSAGE_CHARACTERS_MAX
 from nacos_core.results.changes import ChangeDetails
 from nacos_core.results.receipts import Receipt
 
@@ -260,7 +260,7 @@ def name_override(terms: Terms) -> Terms:
     if not reason or reason in message:
         return terms
     note = f" (override: {reason})"
-    room_count = MESSAGE_CHARACTERS_MAX - len(note)
+    room_count = CHANGE_MESSAGE_CHARACTERS_MAX - len(note)
     return terms | {"message": message[:room_count] + note if message and room_count > 0 else reason}
 
 

@@ -7,7 +7,7 @@ addresses cost no request.
 
 import re
 from contextlib import suppress
-from dataclasses import replace
+from copy import replace
 from typing import TYPE_CHECKING, Final
 
 import anyio

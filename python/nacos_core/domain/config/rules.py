@@ -18,7 +18,6 @@ from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIAS
 
 ENCRYPTED_DATA_KEY_CHARACTERS_MAX: Final = 1024
 TYPE_CHARACTERS_MAX: Final = 32
-MESSAGE_CHARACTERS_MAX: Final = 512
 
 
 CONTENT_JSON_BYTES_MAX: Final = 10 * 1024 * 1024 - 8 * 1024
@@ -142,7 +141,7 @@ def read_message(text: str | None) -> str:
     """
     if not text or text.isspace():
         return ""
-    _check_length("changeMessage", text, MESSAGE_CHARACTERS_MAX)
+    _check_length("changeMessage", text, limits.CHANGE_MESSAGE_CHARACTERS_MAX)
     return text
 
 

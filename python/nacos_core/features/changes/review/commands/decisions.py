@@ -6,7 +6,6 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.reasons import with_reason
-from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.review.bases import check_due
 from nacos_core.features.changes.review.commands.shared import (
@@ -23,6 +22,7 @@ from nacos_core.features.changes.review.edits import ReviewCommand
 from nacos_core.features.changes.review.planned import rebase
 from nacos_core.features.changes.review.state import PENDING, Request, Reviews
 from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.limits import CHANGE_MESSAGE_CHARACTERS_MAX
 from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Incomplete, NotApplied, Parts, RawOutcome, Refusal
 from nacos_core.results.reviews import Stage
@@ -198,7 +198,7 @@ def _carry_out(state: StateMachine, request: Request, index: int, now_ms: int) -
     if refusal := find_refusal(state, commands):
         return refusal
     origin = request.describe_origin(state[ChangeStore].name_in_messages(request.name))
-    message = {"message": request.message[: max(0, MESSAGE_CHARACTERS_MAX - len(origin))] + origin}
+    message = {"message": request.message[: max(0, CHANGE_MESSAGE_CHARACTERS_MAX - len(origin))] + origin}
     incomplete = None
     for each in commands:
         command = replace(each, **message) if "message" in each.__struct_fields__ else each
