@@ -236,6 +236,8 @@ def _body(operations: PathOperations, in_form: list[_Named], schemas: _Schemas) 
 def _responses(default: Operation, endpoints: list[Endpoint], names: set[str], schemas: _Schemas) -> _Json:
     route, endpoint = default.route, default.endpoint
     statuses = {400, *(status for each in endpoints for status in each.statuses)}
+    if any(each.has_forecast for each in endpoints):  # something has changed since the sender has seen it
+        statuses.add(409)
     if route.audience is not None:
         statuses.add(410)
     if endpoint.access != "open":
