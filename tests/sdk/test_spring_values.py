@@ -103,7 +103,8 @@ def test_running_applications_get_each_rotated_password(
             assert application.wait_ready().ask("/settings")["bound"] == "first-Pw1"
         for password in PASSWORDS:
             began = time.monotonic()
-            nacos.ok("value", "set", "db.password", "--secret", stdin=password.encode())
+            meant = ["--force"] if password != password.strip() else []
+            nacos.ok("value", "set", "db.password", "--secret", *meant, stdin=password.encode())
             finished = nacos.ok("config", "get", "db.yaml")
             assert yaml.safe_load(finished) == {"db.password": password}
             listener.wait_for(finished, began)

@@ -358,7 +358,7 @@ MUTANTS = [
     Mutant(count_tokens_by_lock, usual, ("Tokens Are Indexes",)),
     Mutant(release_nothing, usual, ("Free Locks Are Given", "Only What Is Over Expires", LOCKS)),
     Mutant(expire_locks_too_early, usual, ("Only What Is Over Expires", LOCKS)),
-    Mutant(expire_by_the_own_clock, clocks, ("Mutual Exclusion", "Releases Free", LOCKS)),
+    Mutant(expire_by_the_own_clock, clocks, ("Mutual Exclusion", "Releases Free", "Only What Is Over Expires", LOCKS)),
     Mutant(hold_by_the_own_clock, clocks, ("Mutual Exclusion", "Releases Free", LOCKS)),
     Mutant(never_expire, usual, ("Heals",)),
     Mutant(locks_missing_in_snapshots, leader_changes, ("Mutual Exclusion", LOCKS)),

@@ -21,6 +21,7 @@ from simulation.nodes.grays import GrayClients
 from simulation.nodes.ledger import Ledger
 from simulation.timeline import Trace
 from simulation.world import Profile, Report
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.slow import slow_after
 
@@ -62,7 +63,12 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
         command = [sys.executable, "-m", "simulation", "--level", "full", "--seed", "7", "--minutes", "0.1"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         played = subprocess.run(
-            [*command, "--trace"], env=environment, capture_output=True, timeout=5 * PATIENCE_S, check=True
+            [*command, "--trace"],
+            cwd=ROOT / "tests",
+            env=environment,
+            capture_output=True,
+            timeout=5 * PATIENCE_S,
+            check=True,
         )
         outputs.add(played.stdout)
     (output,) = outputs
