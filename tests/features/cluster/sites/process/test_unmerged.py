@@ -116,10 +116,12 @@ def test_folder_brings_back_values_and_reverts_nothing(cluster_of: MakeCluster, 
     assert "warning: lost revocations: 1" in printed.err
     assert "fig-lantern" not in printed.out + printed.err
     (setting,) = (shlex.split(line) for line in printed.out.splitlines() if "value set" in line)
+    redirect_at = setting.index("<")
+    secret = Path(setting[redirect_at + 1])
     files = [each for each in tmp_path.glob("missed*/**/*") if each.is_file()]
-    assert [each for each in files if "fig-lantern" in each.read_text()] == [Path(setting[-1])]
+    assert [each for each in files if "fig-lantern" in each.read_text()] == [secret]
     assert {each.stat().st_mode & 0o077 for each in files} == {0}
-    b.ok(*setting[1:-2], stdin=Path(setting[-1]).read_bytes())
+    b.ok(*setting[1:redirect_at], *setting[redirect_at + 2 :], stdin=secret.read_bytes())
     b.ok("config", "apply", tmp_path / "missed")
     assert [b.ok("config", "get", name) for name in ("db", "fixed")] == ["db2 fig-lantern-97", "new"]
     assert dict(summarize(wait_list(new))[1:]) == dict.fromkeys(missing, "equal") | dict.fromkeys(conflicts, "conflict")
