@@ -14,7 +14,7 @@ from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import aiohttp
 import anyio
@@ -33,11 +33,9 @@ from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support import web_applications
 from support.client_runs import run
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
-
-if TYPE_CHECKING:
-    from support.node_thread import NodeThread
 
 CERTIFICATE = str(Path(web_applications.__file__).with_name("localhost.pem"))
 CONNECTION_ERRORS = (

@@ -4,14 +4,11 @@ import http.client
 import socket
 import sys
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING
 
 import pytest
 
+from support.node_process import StartNode
 from support.wire import phrases
-
-if TYPE_CHECKING:
-    from support.node_process import StartNode
 
 PROGRAM = """
 import resource, runpy

@@ -6,11 +6,12 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import yaml
 
+import nacos_core.testing
 from nacos_core import connect
 from nacos_core.cli import namespace
 from nacos_core.cli.changes import command as changes
@@ -28,9 +29,6 @@ from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from support.tools import need
 from support.wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    import nacos_core.testing
 
 pytestmark = pytest.mark.confirms("undoes-change")
 APPLY = "/nacos/v3/admin/cs/apply"
