@@ -4,7 +4,7 @@ from abc import ABC, abstractmethod
 from annotationlib import Format
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager, suppress
-from functools import wraps
+from functools import cache, wraps
 from inspect import signature
 from typing import Any, Concatenate, Protocol, Self, get_args
 
@@ -220,12 +220,13 @@ def _in_place_of[Result](method: Callable[..., object]) -> Callable[[Callable[..
 
     A context manager sees its arguments only at ``with``. So a callback, which other clients take, would be ignored.
     """
+    read_signature = cache(lambda: signature(method, annotation_format=Format.FORWARDREF))
 
     def decorate(make_manager: Callable[..., Result]) -> Callable[..., Result]:
         @wraps(method)
         def call(part: object, /, *arguments: Any, **named: Any) -> Result:
             try:
-                signature(method, annotation_format=Format.FORWARDREF).bind_partial(part, *arguments, **named)
+                read_signature().bind_partial(part, *arguments, **named)
             except TypeError as error:
                 raise TypeError(f"{method.__name__}(): {error}. Use its result in a `with` block") from None
             return make_manager(part, *arguments, **named)
