@@ -5,7 +5,7 @@ connection (`call`). Responses to closed connections are dropped silently. All t
 in by the caller.
 """
 
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
 from typing import Literal, Protocol, TypeAlias, final, overload, type_check_only
@@ -554,6 +554,11 @@ def argon2id(password: bytes, salt: bytes, memory_kib: int, passes: int) -> byte
 
 def generate_load(arguments: Sequence[str]) -> int:
     """Run a command line of `nacos-load`, which prints to stdout, and return its exit code."""
+
+def register_at_unlocked_fork(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
+    """Call these around each fork that C code of this process makes without the interpreter's lock. Only the first call
+    has an effect. Windows lacks this function.
+    """
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any

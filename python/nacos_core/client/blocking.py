@@ -13,13 +13,12 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
-from functools import cache, partial
-from importlib import import_module
+from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from nacos_core import limits
-from nacos_core.client import threads
+from nacos_core.client import threads, uwsgi
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
 from nacos_core.client.errors import ClientClosed
@@ -332,7 +331,7 @@ class BlockingClient(Unpicklable):
         if not callable(open):
             raise TypeError("create a client with nacos_core.connect(ADDRESS)")
         _notice_fork()
-        _follow_uwsgi()
+        uwsgi.follow_forks(_find_loops, _notice_fork)
         self._open = open
         self._lock = threads.new_lock()
         self._is_closed = False
@@ -415,11 +414,13 @@ _abandoned: Final[list[_Background]] = []
 """Clients of the parent process. The garbage collector would run their cleanup here."""
 
 
+def _find_loops() -> list[threads.Loop]:
+    return [loop for client in list(_open_clients) if client._background for loop in client._background.loops]
+
+
 def _pause_all() -> None:
-    for client in list(_open_clients):
-        if client._background:
-            for loop in client._background.loops:
-                loop.pause()
+    for loop in _find_loops():
+        loop.pause()
 
 
 def _close_all(**_: object) -> None:
@@ -439,20 +440,6 @@ def _follow_fork() -> None:
     global _process_id
     _process_id = 0  # in a new namespace, the child may have the id of its parent
     _notice_fork()
-
-
-@cache
-def _follow_uwsgi() -> None:
-    """Let a worker connect at its start, and not only at its first request."""
-    if "uwsgi" in sys.builtin_module_names or "uwsgi" in sys.modules:
-        uwsgi: Any = import_module("uwsgi")
-        earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
-
-        def follow() -> None:
-            _notice_fork()
-            earlier()
-
-        uwsgi.post_fork_hook = follow
 
 
 def _abandon_all_after_fork() -> None:

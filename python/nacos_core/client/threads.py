@@ -8,14 +8,16 @@ without blocking other greenlets.
 import _thread
 import asyncio
 import math
+import operator
 import os
 import selectors
 import socket
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
+from contextvars import Context
 from functools import partial
 from importlib import import_module
 from typing import Any, Final
@@ -30,11 +32,17 @@ from nacos_core.system.platforms import PLATFORM
 _PAUSE_SECONDS: Final = 20.0
 """Maximum time that a fork waits for an event loop to finish its step. On a busy machine, an import takes seconds."""
 
+_HELPER_SECONDS: Final = 2.0
+"""Maximum time that a fork in C waits for other threads of the clients. One that takes longer is waiting itself."""
+
 _SIGNAL_SECONDS: Final = 1.0
 """A signal that arrives just before a wait, or in another thread, is handled only after that wait."""
 
 _program_hub: Any = None
 """gevent's scheduler of the thread that runs the program."""
+
+_started: Final[set[threading.Thread]] = set()
+"""All threads of the clients that may be alive. ``threading`` forgets a thread before its last Python code."""
 
 
 def may_be_patched() -> bool:
@@ -126,6 +134,14 @@ class Outcome[Result]:
                 self._wakers.append(wake)
 
 
+def _start(run: Callable[[], None], name: str) -> None:
+    thread = threading.Thread(target=run, name=name, daemon=True)
+    thread.start()
+    if not _is_patched():  # it is a greenlet, and stops with its loop
+        _started.difference_update([each for each in list(_started) if not each.is_alive()])
+        _started.add(thread)
+
+
 class Thread:
     """A thread of the operating system that does not delay the end of the program."""
 
@@ -138,7 +154,7 @@ class Thread:
             _prepare_hubs()
             _original(_thread, "start_new_thread")(self._run, (run,))
         else:
-            threading.Thread(target=self._run, args=(run,), name=name, daemon=True).start()
+            _start(partial(self._run, run), name)
 
     def join(self, timeout_seconds: float | None) -> None:
         """Wait for the end of the thread."""
@@ -217,7 +233,7 @@ class _DaemonThreads(ThreadPoolExecutor):
             else:
                 future.set_result(result)
 
-        threading.Thread(target=run, name="nacos-core helper", daemon=True).start()
+        _start(run, "nacos-core helper")
         return future
 
 
@@ -232,6 +248,7 @@ class Loop(asyncio.SelectorEventLoop):
         self._step = _original(_thread, "allocate_lock")()
         """Held while the loop works."""
         self._step.acquire()
+        self.thread_id = threading.get_native_id()
         super().__init__(selector)
         self.set_default_executor(_DaemonThreads())
 
@@ -278,3 +295,37 @@ def resume_loops() -> None:
     with suppress(IndexError):
         while True:
             _paused.pop()._step.release()
+
+
+class Parking:
+    """Keeps the threads of the clients away from the interpreter's lock, for a fork by a thread that lacks that lock.
+
+    If another thread held the lock or waited for it, the child would never get it. ``Loop.pause`` is not enough: the
+    loop needs the interpreter's lock to learn of a pause.
+    """
+
+    def __init__(self) -> None:
+        # Not a lock: after a fork in C, Python's list of waiting threads would point into the stack of a dead one.
+        self._reading_end, self._writing_end = os.pipe()
+        self._parked_count = 0
+
+    def enter(self, loops: Sequence[Loop]) -> None:
+        """Stop the loops, and wait for the end of the other threads."""
+        for loop in loops:
+            arrival = _original(_thread, "allocate_lock")()
+            arrival.acquire()
+            with suppress(RuntimeError):  # the loop is closed
+                # Without Python code between the two calls, the loop gives up the interpreter's lock only in the read.
+                calls = map(operator.call, (arrival.release, partial(os.read, self._reading_end, 1)))
+                loop.call_soon_threadsafe(list, calls, context=Context())
+                self._parked_count += 1
+                arrival.acquire(timeout=_PAUSE_SECONDS)
+        until = monotonic_seconds() + _HELPER_SECONDS
+        for thread in list(_started):
+            if thread.native_id not in (threading.get_native_id(), *(loop.thread_id for loop in loops)):
+                thread.join(until - monotonic_seconds())
+
+    def leave(self) -> None:
+        """Let the loops continue."""
+        count, self._parked_count = self._parked_count, 0
+        os.write(self._writing_end, bytes(count))

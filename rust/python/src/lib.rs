@@ -11,6 +11,9 @@ mod drain;
 mod errors;
 mod events;
 mod finished;
+#[cfg(unix)]
+#[expect(unsafe_code, reason = "only the C library learns of a fork in C")]
+mod forks;
 mod frozen;
 mod grays;
 mod history;
@@ -72,6 +75,9 @@ mod _core {
 
     #[pymodule_export]
     use super::access::{Asker, check_grant};
+    #[cfg(unix)]
+    #[pymodule_export]
+    use super::forks::register_at_unlocked_fork;
     #[pymodule_export]
     use super::load::generate_load;
     #[pymodule_export]

@@ -44,6 +44,29 @@ if ctypes.PyDLL(None).fork() == 0:
     os._exit(0)
 os.wait()
 """
+FORKED_WITHOUT_LOCK = """
+import ctypes, os, sys, time, types
+sys.modules["uwsgi"] = types.ModuleType("uwsgi")
+import shop
+
+def spin():
+    running.append(end := time.monotonic() + 0.05)
+    while time.monotonic() < end:
+        pass
+    running.pop()
+
+running, libc, loop = [], ctypes.CDLL(None), shop.client._running()._loop
+for work in 3 * [[spin], [loop.run_in_executor, None, spin]]:
+    loop.call_soon_threadsafe(*work)
+    time.sleep(0.001)
+    if (pid := libc.fork()) == 0:
+        libc._exit(len(running))
+    print(os.waitpid(pid, 0)[1])
+if (pid := os.fork()) == 0:
+    os._exit(0)
+os.waitpid(pid, 0)
+print(shop.look()[-1])
+"""
 FORK_SERVER = """
 import json, multiprocessing, shop
 if __name__ == "__main__":
@@ -90,6 +113,12 @@ def test_forked_worker_gets_changes(program, client, start, tmp_path):
     assert process.stdout.readline() == "waiting\n"
     client.config.publish("shop.yaml", "pool: 2")
     assert json.loads(process.communicate(timeout=PATIENCE_S)[0])[1:] == [2, False, "read"]
+
+
+def test_fork_without_the_lock_finds_no_thread_at_work(start, tmp_path):
+    (tmp_path / "main.py").write_text(FORKED_WITHOUT_LOCK)
+    process = start(sys.executable, "main.py", stdout=subprocess.PIPE, text=True)
+    assert process.communicate(timeout=PATIENCE_S)[0].split() == [*6 * ["0"], "read"]
 
 
 @pytest.mark.slow
