@@ -4,6 +4,9 @@ import atexit
 import gc
 import os
 import sys
+from contextlib import suppress
+from importlib import import_module
+from types import SimpleNamespace
 
 _FIRST_COLLECTION_COUNT = 250_000
 """New objects before the first garbage collection: more than the imports of a node create, nearly all of which stay."""
@@ -26,6 +29,7 @@ def main() -> int:
     if cli.find_tool(sys.argv[1:]) in TOOLS.keys() - WITH_TRIO:
         sys.modules.setdefault("trio", None)  # type: ignore[arg-type]  # httpcore2 imports it wherever it can
         sys.meta_path.insert(0, _OnlyForGrpc())
+        _import_hyperframe()
     try:
         return cli.main()
     finally:
@@ -45,6 +49,15 @@ def run() -> None:
 
     codes.append(main())
     sys.exit(codes[0])
+
+
+def _import_hyperframe() -> None:
+    """Import this part of h2 without ``importlib.metadata``: it costs 20 ms, for a version that no command asks for."""
+    if (name := "importlib.metadata") not in sys.modules:
+        sys.modules[name] = SimpleNamespace(version=str, PackageNotFoundError=ImportError)  # type: ignore[assignment]
+        with suppress(ImportError):  # h2 then imports it in the usual way
+            import_module("hyperframe")
+        del sys.modules[name]
 
 
 def _postpone_collection() -> None:

@@ -9,7 +9,7 @@ import nacos_core.testing
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 
-HTTP = {"httpx2", "httpcore2", "http.client"}
+HTTP = {"httpx2", "httpcore2", "http.client", "importlib.metadata"}
 HEAVY = {*HTTP, "trio", "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "dulwich", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "config_folders", "cli.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.cli.config.edit"}
