@@ -557,7 +557,7 @@ def generate_load(arguments: Sequence[str]) -> int:
 
 def register_at_unlocked_fork(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
     """Call these around each fork that C code of this process makes without the interpreter's lock. Only the first call
-    has an effect. Windows lacks this function.
+    has an effect.
     """
 
 def check_grant(action: str, resource: str) -> None:

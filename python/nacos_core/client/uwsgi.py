@@ -2,13 +2,11 @@
 
 import sys
 from collections.abc import Callable
-from contextlib import suppress
 from functools import cache
 from importlib import import_module
 from typing import Any
 
 from nacos_core.client import threads
-from nacos_core.errors import CoreMissing
 
 
 @cache
@@ -16,6 +14,8 @@ def follow_forks(find_loops: Callable[[], list[threads.Loop]], after_in_child: C
     """Under uWSGI, stop the loops for each fork, and let a worker connect at its start and not at its first request."""
     if "uwsgi" not in sys.builtin_module_names and "uwsgi" not in sys.modules:
         return
+    from nacos_core.common.optional_core import register_at_unlocked_fork
+
     uwsgi: Any = import_module("uwsgi")
     earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
 
@@ -24,8 +24,5 @@ def follow_forks(find_loops: Callable[[], list[threads.Loop]], after_in_child: C
         earlier()
 
     uwsgi.post_fork_hook = follow
-    with suppress(CoreMissing):
-        from nacos_core._core import register_at_unlocked_fork
-
-        parking = threads.Parking()
-        register_at_unlocked_fork(lambda: parking.enter(find_loops()), parking.leave)
+    parking = threads.Parking()
+    register_at_unlocked_fork(lambda: parking.enter(find_loops()), parking.leave)

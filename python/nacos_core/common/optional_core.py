@@ -1,7 +1,9 @@
-"""The rules of the Rust core that commands apply before they reach a server.
+"""The rules of the Rust core that commands apply before they reach a server, and its hook for forks.
 
 The wheel for any platform has no core. There these checks find nothing, and the server decides: no rule is repeated.
 """
+
+from collections.abc import Callable
 
 from nacos_core.errors import CoreMissing
 
@@ -10,6 +12,7 @@ try:
     from nacos_core._core import check_gray_rule as check_gray_rule
     from nacos_core._core import find_key_error as find_key_error
     from nacos_core._core import read_flag as read_flag
+    from nacos_core._core import register_at_unlocked_fork as register_at_unlocked_fork
 
     HAS_CORE = True
 except CoreMissing:
@@ -27,6 +30,9 @@ except CoreMissing:
         import yaml
 
         return yaml.SafeLoader.bool_values.get(text.strip().lower())
+
+    def register_at_unlocked_fork(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
+        """Never call them."""
 
 
 def require_core(subject: str) -> None:

@@ -11,8 +11,6 @@ mod drain;
 mod errors;
 mod events;
 mod finished;
-#[cfg(unix)]
-#[expect(unsafe_code, reason = "only the C library learns of a fork in C")]
 mod forks;
 mod frozen;
 mod grays;
@@ -75,7 +73,6 @@ mod _core {
 
     #[pymodule_export]
     use super::access::{Asker, check_grant};
-    #[cfg(unix)]
     #[pymodule_export]
     use super::forks::register_at_unlocked_fork;
     #[pymodule_export]
