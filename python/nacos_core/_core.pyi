@@ -555,10 +555,8 @@ def argon2id(password: bytes, salt: bytes, memory_kib: int, passes: int) -> byte
 def generate_load(arguments: Sequence[str]) -> int:
     """Run a command line of `nacos-load`, which prints to stdout, and return its exit code."""
 
-def register_at_unlocked_fork(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
-    """Call these around each fork that C code of this process makes without the interpreter's lock. Only the first call
-    has an effect.
-    """
+def register_at_fork_in_c(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
+    """Call these around each fork that C code of this process makes. Only the first call has an effect."""
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any

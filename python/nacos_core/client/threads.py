@@ -298,7 +298,7 @@ def resume_loops() -> None:
 
 
 class Parking:
-    """Keeps the threads of the clients away from the interpreter's lock, for a fork by a thread that lacks that lock.
+    """Keeps the threads of the clients away from the interpreter's lock, for a fork in C, which does not renew it.
 
     If another thread held the lock or waited for it, the child would never get it. ``Loop.pause`` is not enough: the
     loop needs the interpreter's lock to learn of a pause.

@@ -14,7 +14,7 @@ def follow_forks(find_loops: Callable[[], list[threads.Loop]], after_in_child: C
     """Under uWSGI, stop the loops for each fork, and let a worker connect at its start and not at its first request."""
     if "uwsgi" not in sys.builtin_module_names and "uwsgi" not in sys.modules:
         return
-    from nacos_core.common.optional_core import register_at_unlocked_fork
+    from nacos_core.common.optional_core import register_at_fork_in_c
 
     uwsgi: Any = import_module("uwsgi")
     earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
@@ -25,4 +25,4 @@ def follow_forks(find_loops: Callable[[], list[threads.Loop]], after_in_child: C
 
     uwsgi.post_fork_hook = follow
     parking = threads.Parking()
-    register_at_unlocked_fork(lambda: parking.enter(find_loops()), parking.leave)
+    register_at_fork_in_c(lambda: parking.enter(find_loops()), parking.leave)

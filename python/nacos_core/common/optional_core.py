@@ -12,7 +12,7 @@ try:
     from nacos_core._core import check_gray_rule as check_gray_rule
     from nacos_core._core import find_key_error as find_key_error
     from nacos_core._core import read_flag as read_flag
-    from nacos_core._core import register_at_unlocked_fork as register_at_unlocked_fork
+    from nacos_core._core import register_at_fork_in_c as register_at_fork_in_c
 
     HAS_CORE = True
 except CoreMissing:
@@ -31,7 +31,7 @@ except CoreMissing:
 
         return yaml.SafeLoader.bool_values.get(text.strip().lower())
 
-    def register_at_unlocked_fork(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
+    def register_at_fork_in_c(before: Callable[[], object], after_in_parent: Callable[[], object]) -> None:
         """Never call them."""
 
 

@@ -1,10 +1,10 @@
-//! Hooks for forks that C code makes without the interpreter's lock. Python's own hooks do not run for them.
+//! Hooks for forks that C code makes. Python's own hooks do not run for them.
 
 use pyo3::prelude::*;
 
 /// Call two functions around each such fork of this process. Only the first call has an effect.
 #[pyfunction]
-pub fn register_at_unlocked_fork(before: Py<PyAny>, after_in_parent: Py<PyAny>) -> PyResult<()> {
+pub fn register_at_fork_in_c(before: Bound<'_, PyAny>, after_in_parent: Py<PyAny>) -> PyResult<()> {
     #[cfg(unix)]
     unix::register(before, after_in_parent)?;
     #[cfg(not(unix))]
@@ -15,10 +15,12 @@ pub fn register_at_unlocked_fork(before: Py<PyAny>, after_in_parent: Py<PyAny>) 
 #[cfg(unix)]
 #[expect(unsafe_code, reason = "only the C library learns of a fork in C")]
 mod unix {
+    use std::cell::Cell;
     use std::sync::OnceLock;
     use std::{io, process};
 
     use pyo3::prelude::*;
+    use pyo3::types::IntoPyDict as _;
 
     struct Hooks {
         process_id: u32,
@@ -28,35 +30,48 @@ mod unix {
 
     static HOOKS: OnceLock<Hooks> = OnceLock::new();
 
-    pub fn register(before: Py<PyAny>, after_in_parent: Py<PyAny>) -> io::Result<()> {
-        if HOOKS.set(Hooks { process_id: process::id(), before, after_in_parent }).is_err() {
+    thread_local! {
+        /// During `os.fork`, the runtime holds locks on which Python code could deadlock. That also rules out `ctypes`.
+        static IS_IN_OS_FORK: Cell<bool> = const { Cell::new(false) };
+    }
+
+    pub fn register(before: Bound<'_, PyAny>, after_in_parent: Py<PyAny>) -> PyResult<()> {
+        let py = before.py();
+        if HOOKS.set(Hooks { process_id: process::id(), before: before.unbind(), after_in_parent }).is_err() {
             return Ok(());
         }
+        let named = [("before", wrap_pyfunction!(note_os_fork, py)?)].into_py_dict(py)?;
+        py.import("os")?.call_method("register_at_fork", (), Some(&named))?;
         // SAFETY: Python never unloads an extension, so the handlers stay valid.
         match unsafe { libc::pthread_atfork(Some(prepare), Some(resume), None) } {
             0 => Ok(()),
-            number => Err(io::Error::from_raw_os_error(number)),
+            number => Err(io::Error::from_raw_os_error(number).into()),
         }
     }
 
+    #[pyfunction]
+    fn note_os_fork() {
+        IS_IN_OS_FORK.set(true);
+    }
+
     extern "C" fn prepare() {
-        call(|hooks| &hooks.before);
+        if !IS_IN_OS_FORK.get() {
+            call(|hooks| &hooks.before);
+        }
     }
 
     extern "C" fn resume() {
-        call(|hooks| &hooks.after_in_parent);
+        if !IS_IN_OS_FORK.replace(false) {
+            call(|hooks| &hooks.after_in_parent);
+        }
     }
 
     fn call(select: fn(&Hooks) -> &Py<PyAny>) {
         let Some(hooks) = HOOKS.get().filter(|hooks| hooks.process_id == process::id()) else { return };
-        // `os.fork` also holds locks of the runtime, so Python code could deadlock here. That rules out `ctypes`.
-        // SAFETY: any thread may call this function. It returns null for one that lacks the interpreter's lock.
-        if unsafe { pyo3::ffi::PyThreadState_GetDict() }.is_null() {
-            Python::try_attach(|py| {
-                if let Err(error) = select(hooks).call0(py) {
-                    error.write_unraisable(py, None);
-                }
-            });
-        }
+        Python::try_attach(|py| {
+            if let Err(error) = select(hooks).call0(py) {
+                error.write_unraisable(py, None);
+            }
+        });
     }
 }

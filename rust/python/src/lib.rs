@@ -74,7 +74,7 @@ mod _core {
     #[pymodule_export]
     use super::access::{Asker, check_grant};
     #[pymodule_export]
-    use super::forks::register_at_unlocked_fork;
+    use super::forks::register_at_fork_in_c;
     #[pymodule_export]
     use super::load::generate_load;
     #[pymodule_export]

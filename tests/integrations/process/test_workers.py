@@ -36,15 +36,16 @@ def wait_for_change(_=None):
     return look()
 """
 FORKED_IN_C = """
-import ctypes, json, os, signal, time, shop
-time.sleep(1)  # a thread that waits for the interpreter's lock during such a fork would block the child
+import ctypes, json, os, signal, sys, types
+sys.modules["uwsgi"] = types.ModuleType("uwsgi")
+import shop
 if ctypes.PyDLL(None).fork() == 0:
     signal.alarm(120)
     print(json.dumps(shop.wait_for_change()), flush=True)
     os._exit(0)
 os.wait()
 """
-FORKED_WITHOUT_LOCK = """
+FORKED_WHILE_BUSY = """
 import ctypes, os, sys, time, types
 sys.modules["uwsgi"] = types.ModuleType("uwsgi")
 import shop
@@ -55,7 +56,7 @@ def spin():
         pass
     running.pop()
 
-running, libc, loop = [], ctypes.CDLL(None), shop.client._running()._loop
+running, libc, loop = [], getattr(ctypes, sys.argv[1])(None), shop.client._running()._loop
 for work in 3 * [[spin], [loop.run_in_executor, None, spin]]:
     loop.call_soon_threadsafe(*work)
     time.sleep(0.001)
@@ -115,15 +116,23 @@ def test_forked_worker_gets_changes(program, client, start, tmp_path):
     assert json.loads(process.communicate(timeout=PATIENCE_S)[0])[1:] == [2, False, "read"]
 
 
-def test_fork_without_the_lock_finds_no_thread_at_work(start, tmp_path):
-    (tmp_path / "main.py").write_text(FORKED_WITHOUT_LOCK)
-    process = start(sys.executable, "main.py", stdout=subprocess.PIPE, text=True)
+@pytest.mark.parametrize("library", ["CDLL", "PyDLL"], ids=["without the interpreter's lock", "with it"])
+def test_fork_in_c_finds_no_thread_at_work(library, start, tmp_path):
+    (tmp_path / "main.py").write_text(FORKED_WHILE_BUSY)
+    process = start(sys.executable, "main.py", library, stdout=subprocess.PIPE, text=True)
     assert process.communicate(timeout=PATIENCE_S)[0].split() == [*6 * ["0"], "read"]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "options", ["", "--threads 2", "--py-call-uwsgi-fork-hooks", "--max-requests 3 --min-worker-lifetime 1"]
+    "options",
+    [
+        "",
+        "--master",
+        "--master --threads 2",
+        "--master --py-call-uwsgi-fork-hooks",
+        "--master --max-requests 3 --min-worker-lifetime 1",
+    ],
 )
 def test_workers_of_uwsgi_get_changes(options, client, start):
     def have(pool):
@@ -135,7 +144,7 @@ def test_workers_of_uwsgi_get_changes(options, client, start):
         return list(seen.values()).count([pool, False, "read"]) >= 2
 
     (port,), seen = free_ports(1), {}
-    words = f"--master --processes 2 --enable-threads --http-socket 127.0.0.1:{port} --module shop {options}"
+    words = f"--processes 2 --enable-threads --http-socket 127.0.0.1:{port} --module shop {options}"
     start(Path(sys.executable).with_name("uwsgi"), "--virtualenv", sys.prefix, *words.split())
     wait_until(lambda: have(1))
     client.config.publish("shop.yaml", "pool: 2")
