@@ -97,7 +97,8 @@ def test_file_for_mysql_starts_only_with_a_named_volume(docker):
         ("--tmpfs /home/nacos/data:mode=777", "in memory"),
         ("-e NACOS_CORE_DATA=/tmp/a", "on no volume"),
     ):
-        assert place in docker.attempt(f"docker run --rm -e MYSQL_SERVICE_HOST=mysql {options} nacos-core").stderr
+        variables = "-e MYSQL_SERVICE_HOST=mysql -e NACOS_AUTH_ENABLE=false"
+        assert place in docker.attempt(f"docker run --rm {variables} {options} nacos-core").stderr
 
     volume = "    volumes: [nacos:/home/nacos/data]\nvolumes: {nacos: {}}\n"
     (docker.folder / "compose.yaml").write_text(FILE_FOR_MYSQL + volume)
