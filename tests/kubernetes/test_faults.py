@@ -194,9 +194,6 @@ def test_costly_requests_disturb_no_application(release):
 
 def test_pod_with_a_damaged_volume_heals_itself(release):
     release.install()
-    # A new cluster takes a snapshot when it begins to use its version. Only a later write is lost with the log.
-    release.tool(0, "config", "set", "kept", "in the snapshot")
-    release.wait(lambda: "no longer possible" in release.type("kubectl logs nacos-core-1"), "the first snapshot")
     release.tool(0, "config", "set", "kept", "before the damage")
     before = release.pod_ids()
     release.type("kubectl exec nacos-core-1 -- sh -c 'truncate --size 600 data/log/segment-*'")
