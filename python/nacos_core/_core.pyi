@@ -95,6 +95,7 @@ __all__ = [
     "has_more_values",
     "parse_metadata",
     "read_flag",
+    "register_at_fork_in_c",
     "service_key",
     "unpack",
 ]
