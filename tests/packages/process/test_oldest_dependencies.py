@@ -24,6 +24,7 @@ TESTS = {
     "h2": "test_grpc_engine.py test_client_bursts.py",
     "httpx": "test_secure_calls.py",
     "httpx2": "test_http_connections.py test_outbound.py",
+    "hyperframe": "test_grpc_engine.py",
     "jsonschema-rs": "test_schemas.py",
     "msgspec": "test_released_data.py",
     "opentelemetry-exporter-otlp-proto-http": "test_traces.py",

@@ -157,6 +157,16 @@ fn or_plain_sync(file: &File, result: io::Result<()>, unsupported: &[Errno]) -> 
     }
 }
 
+/// Let the C library call two functions around each fork.
+#[expect(unsafe_code, reason = "the standard library and rustix lack this call")]
+pub fn register_at_fork(before: extern "C" fn(), after_in_parent: extern "C" fn()) -> io::Result<()> {
+    // SAFETY: Python never unloads an extension, so the functions stay valid.
+    match unsafe { libc::pthread_atfork(Some(before), Some(after_in_parent), None) } {
+        0 => Ok(()),
+        number => Err(io::Error::from_raw_os_error(number)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

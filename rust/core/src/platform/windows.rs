@@ -187,3 +187,8 @@ pub(crate) fn write_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()>
 pub(crate) fn sync_data(file: &File) -> io::Result<()> {
     file.sync_data()
 }
+
+/// Do nothing, because Windows has no forks.
+pub fn register_at_fork(_before: extern "C" fn(), _after_in_parent: extern "C" fn()) -> io::Result<()> {
+    Ok(())
+}
