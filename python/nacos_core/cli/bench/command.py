@@ -18,15 +18,18 @@ if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
 
 
-@command("bench", epilog="The exit code is 1 if a measured request fails. The default of --server does not apply.")
-@option("--seconds", metavar="TIME", type=kinds.seconds(0.1, 60), default=3.0, help="duration of each load (3)")
+@command("bench", epilog="The exit code is 1 if a measured request fails.")
+@option(
+    "--seconds", metavar="TIME", type=kinds.seconds(0.1, 60), default=3.0, help="duration of each load, 0.1 to 60 (3)"
+)
 @flag("--force", help="load a server although it has clients")
 @server_options(HASHING_SECONDS)
 def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
     """Measure reads, writes, registrations and the delay of pushes, over gRPC.
 
-    It starts a node of its own, with its data in a temporary folder. Only --server or --context, and no variable, make
-    it measure another server, which may be Nacos. There it works in a new namespace, and removes that again.
+    It starts a node of its own, with its data in a temporary folder. It measures another server, which may be Nacos, only
+    if you type --server or --context: their defaults and environment variables do not apply. There it works in a new
+    namespace, and removes that again. Its writes stay in the audit log, and webhooks get their events.
     """
     require_core("the benchmark")
     if is_typed("server") or is_typed("context"):

@@ -42,7 +42,7 @@ def seconds(lowest: float, highest: float = 86_400, *, unit: str = "s") -> Calla
             days = highest * SECONDS_OF[unit] / SECONDS_OF["d"]
             limit = f"{highest:.10g}" + (f" ({days:.10g} days)" if days > 1 else "")
             raise click.BadParameter(
-                f"{text!r} is not a number from {lowest:g} to {limit}, or such a time as 30{unit}"
+                f"{text!r} is not a number from {lowest:g} to {limit}, or a time such as 30{unit}"
             ) from None
 
     return parse
