@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
     """Measure reads, writes, registrations and the delay of pushes, over gRPC.
 
-    It starts a node of its own, with its data in a temporary folder. It measures another server, which may be Nacos, only
-    if you type --server or --context: their defaults and environment variables do not apply. There it works in a new
-    namespace, and removes that again. Its writes stay in the audit log, and webhooks get their events.
+    It starts a node of its own, with its data in a temporary folder. It measures another server, which may be Nacos,
+    only if you type --server or --context: their defaults and environment variables do not apply. There it works in a
+    new namespace, and removes that again. Its writes stay in the audit log, and webhooks get their events.
     """
     require_core("the benchmark")
     if is_typed("server") or is_typed("context"):
