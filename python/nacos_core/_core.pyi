@@ -940,8 +940,8 @@ class Connections:
         """Refuse new gRPC clients from now on. Connected ones are still served."""
     def dismiss(self, connection: int) -> None:
         """End the stream of a gRPC client with an error. If it has none, end its connection after the open requests."""
-    def has_open_request(self, connection: int) -> bool:
-        """Return whether a request of this connection waits for its response."""
+    def is_requesting(self, connection: int, now_ms: int, quiet_ms: int) -> bool:
+        """Return whether a request of this gRPC client waits for its response, or arrived within `quiet_ms`."""
     def busy_count(self, now_ms: int, quiet_ms: int) -> int:
         """Return the number of connections that wait for a response, or were active within the last `quiet_ms`."""
     def take_unregistered(self) -> str | None:

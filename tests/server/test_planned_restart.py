@@ -290,6 +290,48 @@ def test_client_that_ignores_requests_is_dismissed_after_its_write(monkeypatch: 
     play(story)
 
 
+def find_dismissal(monkeypatch, pause_s, offset_s):
+    """Return the seconds from the drain, and from the client's last request, until the member ends its stream."""
+    monkeypatch.setattr(moves, "_DEAF_CLIENTS", ("Nacos-Python-Client",))
+    monkeypatch.setattr(driver, "ask_to_reconnect", lambda *_: None)
+    answered, found = [], []
+
+    async def work(client) -> None:
+        while True:
+            await client.config.publish("app", str(len(answered)))
+            answered.append(trio.current_time())
+            await trio.sleep(pause_s)
+
+    async def story(nodes: Nodes) -> None:
+        *_, own = await by_role(nodes)
+        async with open_application(nodes.wiring, "app", [own]) as client, trio.open_nursery() as nursery:
+            nursery.start_soon(work, client)
+            await trio.sleep(2 + offset_s)
+            began, connections = trio.current_time(), nodes[own].hub.connections
+            nursery.start_soon(nodes[own].drain)
+            while clients := connections.clients():  # its acknowledgements of these pushes are no requests
+                connections.push(clients[0][0], "ClientDetectionRequest", "internal", b"{}")
+                nodes[own].process_events()
+                await trio.sleep(0.01)
+            found.extend([trio.current_time() - began, trio.current_time() - answered[-1]])
+            nursery.cancel_scope.cancel()
+
+    play(story)
+    return found
+
+
+@pytest.mark.parametrize("offset_s", [0.0, 0.1, 0.2, 0.3, 0.4])
+def test_client_that_ignores_requests_is_dismissed_when_its_pause_begins(monkeypatch, offset_s) -> None:
+    _, since_request = find_dismissal(monkeypatch, 0.5, offset_s)
+    assert 0.05 < since_request < 0.2
+
+
+@pytest.mark.parametrize(("pause_s", "wait_s"), [(60, 0), (0.03, 1)], ids=["idle", "restless"])
+def test_member_waits_a_second_for_a_pause_and_not_for_an_idle_client(monkeypatch, pause_s, wait_s) -> None:
+    since_drain, _ = find_dismissal(monkeypatch, pause_s, 0)
+    assert since_drain == pytest.approx(TOGETHER_SECONDS + wait_s, abs=0.3)
+
+
 @pytest.mark.thorough
 def test_instances_wait_for_a_client_that_registers_late() -> None:
     """The official Python client has connected to one member. The other one must keep its instance as well."""

@@ -25,6 +25,8 @@ FINISH_SECONDS: Final = 3.0
 QUIET_MS: Final = 1000
 """A connection that was used within this time may have its next request on the way."""
 _STEP_SECONDS: Final = 0.05
+_PAUSE_MS: Final = 60
+"""Longer than a step, so that every request is noticed."""
 _STEP_COUNT_MIN: Final = 20
 _STEPS_COUNT: Final = 20
 """Many clients are asked in this number of steps, so that they do not all connect at once."""
@@ -82,7 +84,7 @@ async def _move_clients(host: Host) -> None:
     step_count = max(_STEP_COUNT_MIN, -(-len(connections.clients()) // _STEPS_COUNT))
     due: dict[int, float] = {}
     """By connection: when it is dismissed if it is still open. The first time ends only its stream."""
-    deaf: set[int] = set()
+    pauses = _Pauses(host)
     open_until = -inf
     with trio.move_on_after(_STEPS_COUNT * _STEP_SECONDS + FOLLOW_SECONDS + QUIET_MS / 1000):
         while standing.has_successor():
@@ -92,10 +94,8 @@ async def _move_clients(host: Host) -> None:
             for connection in [each for each in clients if each not in due][:step_count]:
                 due[connection] = now + FOLLOW_SECONDS
                 if not standing.ask_to_leave(connection, clients[connection]):
-                    deaf.add(connection)
-            # The official Python client cancels its open requests as soon as it has a new connection.
-            idle = {each for each in deaf if not connections.has_open_request(each)}
-            deaf -= idle
+                    pauses.watch(connection)
+            idle = pauses.take_paused()
             for connection in [each for each in clients if each in idle or now >= due.get(each, inf)]:
                 due[connection] = now + QUIET_MS / 1000
                 connections.dismiss(connection)
@@ -105,6 +105,44 @@ async def _move_clients(host: Host) -> None:
             await trio.sleep(_STEP_SECONDS)
     if due:
         _logger.info("sent the clients to other members: count=%d", len(due))
+
+
+class _Pauses:
+    """Finds the moment to dismiss a client that ignores requests to move: the beginning of a pause.
+
+    The official Python client cancels its open requests as soon as it has a new connection, and a new request waits
+    only 0.2 s for that connection. Programs send requests in bursts, so the next one is furthest away after a burst.
+    """
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self._limits: dict[int, float] = {}
+        """By connection: from when on any gap between two requests will do."""
+        self._seen_at: dict[int, float] = {}
+        """By connection: the last step at which it had an open or a recent request."""
+
+    def watch(self, connection: int) -> None:
+        """Wait for a pause of this connection, unless it is idle."""
+        wait_ms = QUIET_MS if self._is_requesting(connection, QUIET_MS) else 0
+        self._limits[connection] = trio.current_time() + wait_ms / 1000
+
+    def take_paused(self) -> set[int]:
+        """Return the connections whose moment has come, and forget them. Call it at every step."""
+        now, paused = trio.current_time(), set()
+        for connection, limit in self._limits.items():
+            if now >= limit:
+                if not self._is_requesting(connection, 0):
+                    paused.add(connection)
+            elif self._is_requesting(connection, _PAUSE_MS):
+                self._seen_at[connection] = now
+            elif now >= self._seen_at.get(connection, inf) + _PAUSE_MS / 1000:  # the response may be just out
+                paused.add(connection)
+        for connection in paused:
+            del self._limits[connection]
+        return paused
+
+    def _is_requesting(self, connection: int, quiet_ms: int) -> bool:
+        return self._host.hub.connections.is_requesting(connection, self._host.wall_clock(), quiet_ms)
 
 
 async def _finish_requests(host: Host) -> None:

@@ -113,8 +113,8 @@ impl Connections {
         self.0.lock_for(connection).dismiss(connection);
     }
 
-    fn has_open_request(&self, connection: u64) -> bool {
-        self.0.lock_for(connection).has_open_request(connection)
+    fn is_requesting(&self, connection: u64, now_ms: u64, quiet_ms: u64) -> bool {
+        self.0.lock_for(connection).is_requesting(connection, now_ms, quiet_ms)
     }
 
     fn busy_count(&self, now_ms: u64, quiet_ms: u64) -> usize {

@@ -330,6 +330,12 @@ impl Connection {
             || matches!(&self.engine, Engine::Grpc(inner) if !inner.unanswered.is_empty() || !inner.pending.is_empty())
     }
 
+    /// Return whether a request waits for its response, or a gRPC request arrived within the last `quiet_ms`.
+    pub fn is_requesting(&self, now_ms: u64, quiet_ms: u64) -> bool {
+        self.has_open_request()
+            || matches!(&self.engine, Engine::Grpc(inner) if now_ms.saturating_sub(inner.last_request_ms) < quiet_ms)
+    }
+
     pub fn reply_http(&mut self, state: &mut State, call: CallId, status: u16, headers: &[(&str, &str)], body: &[u8]) {
         let Some(inner) = self.take_waiting(state, call, status) else { return };
         inner.engine.respond(&mut inner.output, status, headers, body);

@@ -38,6 +38,8 @@ pub(crate) struct GrpcConnection {
     /// Requests that wait until the client has taken earlier responses, and their total size.
     deferred: VecDeque<(CallId, Bytes)>,
     pub deferred_bytes: usize,
+    /// When the last request arrived. The acknowledgement of a push is none.
+    pub last_request_ms: u64,
 }
 
 impl GrpcConnection {
@@ -67,6 +69,7 @@ impl GrpcConnection {
             unanswered: HashMap::new(),
             deferred: VecDeque::new(),
             deferred_bytes: 0,
+            last_request_ms: now_ms,
         }
     }
 
@@ -91,6 +94,7 @@ impl GrpcConnection {
                 match event {
                     GrpcEvent::Message { call, method: Method::Request, message } => {
                         state.requests.grpc += 1;
+                        self.last_request_ms = state.now_ms;
                         if self.has_much_output() || !self.deferred.is_empty() {
                             self.deferred_bytes += message.len();
                             self.deferred.push_back((call, message));

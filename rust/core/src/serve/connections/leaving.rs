@@ -20,9 +20,9 @@ impl Hub {
         self.with(id, Connection::dismiss);
     }
 
-    /// Return whether a request of this connection waits for its response.
-    pub fn has_open_request(&self, id: ConnectionId) -> bool {
-        self.slot(id).is_some_and(|slot| self.connections[slot].has_open_request())
+    /// Return whether a request of this gRPC client waits for its response, or arrived within the last `quiet_ms`.
+    pub fn is_requesting(&self, id: ConnectionId, now_ms: u64, quiet_ms: u64) -> bool {
+        self.slot(id).is_some_and(|slot| self.connections[slot].is_requesting(now_ms, quiet_ms))
     }
 
     /// Return the number of connections that wait for a response, or were active within the last `quiet_ms`.
