@@ -119,7 +119,7 @@ class Bench:
         with self._node() as source:
             publish_all(source.port, "", forms)
             return {
-                f"export of {title}": self._time_command(source, "export", "--folder", folder),
+                f"export of {title}": self._time_command(source, "export", "--folder", folder, "--reveal"),
                 f"apply of {title}, unchanged": self._time_command(source, "apply", folder, "--yes"),
             }
 
