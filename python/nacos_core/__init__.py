@@ -107,7 +107,7 @@ if TYPE_CHECKING:
     from nacos_core.node.opening import open_cluster
     from nacos_core.settings import Settings
 
-__version__: str = "0.8.0"
+__version__: str = "0.9.0"
 
 __all__ = [
     "AccessDenied",

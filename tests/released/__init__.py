@@ -1,4 +1,4 @@
 """Data folders and backups of all releases, and the code that has recorded them. Never change a recording."""
 
-LAST_COMMIT = "1f5a7187"
+LAST_COMMIT = "78d91c68"
 """The last release. make/tests.mk reads this line."""

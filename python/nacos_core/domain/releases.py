@@ -8,7 +8,7 @@ When ``OLDEST_VERSION`` reaches a gate, it goes. If old entries need it, it beco
 
 from typing import Final
 
-RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
 OLDEST_VERSION: Final = 7
@@ -38,3 +38,5 @@ ONE_ID_VERSION: Final = 8
 """Log: the messages in the history name a request or a rollout by the id of its change."""
 NEW_SECRET_VERSION: Final = 8
 """Log: a change of a webhook can replace its signing secret."""
+
+# 0.9.0
