@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotSupported, Unreachable
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotSupported, ServerRefused, Unreachable
 from nacos_core.client.http.confirmation import Declined
 from nacos_core.results.values import ChangedValue, NamedValue, Preview, ValueDetails
 
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 VALUE_PATH: Final = "/nacos/v3/admin/cs/value"
 NO_VALUES: Final = "this server has no named values: it is Nacos"
+_PARAMETER_MISSING: Final = 10000
 
 
 async def has_values(admin: AdminApi) -> bool:
@@ -26,7 +27,8 @@ async def has_values(admin: AdminApi) -> bool:
     failures = []
     for server in admin.servers:
         try:
-            await admin.at(server).without_confirmation().request("GET", f"{VALUE_PATH}/list", {})
+            # Without a name, the route refuses before it asks for a permission, which `access report` would list.
+            await admin.at(server).without_confirmation().request("GET", VALUE_PATH, {})
         except NoSuchRoute:
             return False
         except AccessDenied:  # other servers and proxies may ask for a login before they look at the path
@@ -34,6 +36,9 @@ async def has_values(admin: AdminApi) -> bool:
                 raise
         except (Unreachable, Declined) as error:
             failures.append(error)
+        except ServerRefused as error:
+            if error.code != _PARAMETER_MISSING:
+                raise
     if len(failures) == len(admin.servers):
         raise failures[0]
     return True

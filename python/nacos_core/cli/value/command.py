@@ -63,7 +63,8 @@ def set_value(
 ) -> None:
     """Create or change a value, and fill in all configurations that use it."""
     text = read_text(out, name, text, is_secret=secret, keeps_line_break=keep_line_break)
-    _report(out, client, name, client.values.set(name, text, secret=secret, **checks, **terms), fills_in=True)
+    change = client.values.set(name, text, secret=secret, must_fill=out.is_stream, **checks, **terms)
+    _report(out, client, name, change, fills_in=True)
 
 
 @main.command("get")
@@ -142,13 +143,10 @@ def roll_back(
     """Give a value the text of an earlier version, also a secret."""
     if not dry_run and should_ask(out, yes):
         _confirm_rollback(out, client, name, restore, revision, terms)
-    _report(
-        out,
-        client,
-        name,
-        client.values.roll_back(name, restore, revision=revision, dry_run=dry_run, **terms),
-        fills_in=True,
+    change = client.values.roll_back(
+        name, restore, must_fill=out.is_stream, revision=revision, dry_run=dry_run, **terms
     )
+    _report(out, client, name, change, fills_in=True)
 
 
 def _confirm_rollback(

@@ -23,7 +23,8 @@ class Values:
     """The named values and secrets of a namespace, to which templates refer as ``${{ NAME }}``.
 
     With ``revision``, a write needs that to be the current revision; 0: the value must not exist. With ``dry_run``, it
-    is only checked.
+    is only checked. With ``must_fill``, it raises ``NotFound`` and writes nothing if no configuration uses the value:
+    give it before you wait for the applications, because none would try a value with a misspelt name.
     """
 
     def __init__(self, remote: Remote) -> None:
@@ -50,6 +51,7 @@ class Values:
         text: str,
         *,
         secret: bool = False,
+        must_fill: bool = False,
         revision: int | None = None,
         dry_run: bool = False,
         **terms: Unpack[Terms],
@@ -57,6 +59,8 @@ class Values:
         """Create or change a value, and fill in all configurations that use it. A secret always needs ``secret``."""
         if not isinstance(text, str):  # None would remove it
             raise SettingsError(f"a value must be a text, got a {type(text).__name__}")
+        if must_fill:
+            await self._check_users(name, terms)
         if not secret:
             await self._check_plain(name)
             return await self._change(name, {"value": text}, revision, dry_run, terms)
@@ -77,9 +81,18 @@ class Values:
         return await self._change(name, {"sharedWith": namespaces}, revision, dry_run, terms)
 
     async def roll_back(
-        self, name: str, to: int, *, revision: int | None = None, dry_run: bool = False, **terms: Unpack[Terms]
+        self,
+        name: str,
+        to: int,
+        *,
+        must_fill: bool = False,
+        revision: int | None = None,
+        dry_run: bool = False,
+        **terms: Unpack[Terms],
     ) -> Change[ChangedValue]:
         """Give a value the text of the earlier revision ``to``. This restores a secret without revealing it."""
+        if must_fill:
+            await self._check_users(name, terms)
         return await self._change(name, {"restore": to}, revision, dry_run, terms)
 
     async def remove(self, name: str, *, revision: int | None = None, **terms: Unpack[Terms]) -> Change[ChangedValue]:
@@ -110,6 +123,21 @@ class Values:
         remote = self._remote.on(terms)
         _check_dry_run(remote, dry_run)
         return await extract(remote, Choice.of(only, skip, rename or {}), confirm, is_dry_run=dry_run)
+
+    async def _check_users(self, name: str, terms: Terms) -> None:
+        if terms.get("request") is not None:  # that change may add the first template
+            return
+        admin, namespace = self._remote.admin, self._namespace
+        try:
+            try:
+                users_count = (await self.get(name)).value.users_count
+            except AccessDenied:  # the user may only write. A dry run without a text counts the users too
+                users_count = (await values.set_value(admin, namespace, name, encode(dryRun=True))).users_count
+        except NotFound:
+            users_count = 0
+        if not users_count:
+            remedy = f"check the name and the namespace, or omit {option('--wait', 'must_fill')}"
+            raise NotFound(f"{namespace}/{name} fills in no configuration, so nothing was changed: {remedy}")
 
     async def _check_plain(self, name: str) -> None:
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write

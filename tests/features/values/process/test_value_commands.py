@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
+from nacos_core import NotFound, connect
 from nacos_core.cli.backup import restore
 from nacos_core.cli.value import input as value_input
 from nacos_core.client import open_client
@@ -317,3 +318,40 @@ def test_namespace_with_secrets_is_removed_only_by_force(nacos: Commands) -> Non
     refused = nacos.run("namespace", "remove", "dev")
     assert (refused.code, "value list --namespace dev" in refused.err) == (1, True)
     nacos.ok("namespace", "remove", "dev", "--force")
+
+
+def test_wait_for_a_value_without_users_writes_nothing(nacos: Commands) -> None:
+    nacos.ok("namespace", "add", "prod")
+    nacos.ok("value", "set", "unused", "a")
+    before = nacos.ok("changes", "--json")
+    for command in (
+        ("set", "db.pasword", "--secret"),
+        ("set", "db.password", "--secret", "--namespace", "prod"),
+        ("set", "unused", "b"),
+        ("set", "unused", "a"),
+        ("rollback", "unused", "1", "--yes"),
+    ):
+        assert "fills in no configuration" in nacos.refused("value", *command, "--wait", stdin=b"n3w-Word")
+    with connect(nacos.url) as client, pytest.raises(NotFound, match="omit must_fill"):
+        client.values.set("db.pasword", "n3w-Word", secret=True, must_fill=True)
+    assert nacos.ok("changes", "--json") == before
+    nacos.ok("value", "set", "db.password", "--secret", "--wait", stdin=b"n3w-Word")
+    assert read(nacos)["word"] == "n3w-Word"
+
+
+def test_writer_of_templates_and_values_needs_no_permission_to_list() -> None:
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server, server.client(namespace="dev") as admin:
+        admin.namespaces.create("dev")
+        admin.values.set("db.host", "db1")
+        admin.users.create("ann", "password of ann")
+        admin.roles.grant("devs", "ann")
+        admin.permissions.grant("devs", "dev:*:*", "rw")
+        ann = Commands(server.url, "--username", "ann", "--password", "password of ann", "--namespace", "dev")
+        ann.ok("config", "set", "a.yaml", "--values", "host: ${{ db.host }}")
+        Commands(server.url, "--password", ADMINISTRATOR_PASSWORD).ok("access", "report")
+
+        admin.permissions.revoke("devs", "dev:*:*", "rw")
+        admin.permissions.grant("devs", "dev:*:*", "w")
+        assert "fills in no configuration" in ann.refused("value", "set", "db.hots", "db2", "--wait")
+        with connect(server.url, namespace="dev", username="ann", password="password of ann") as client:
+            assert client.values.set("db.host", "db2", must_fill=True).state == "done"
