@@ -196,11 +196,20 @@ def test_lock_needs_a_right_in_its_namespace() -> None:
         admin.roles.grant("devs", "ann")
         admin.permissions.grant("devs", "dev:*:*", "r")
         assert may_hold("ann", "dev")
+        assert not may_hold("ann", "dev", shared=True), "a reader of dev would block the job of public"
+        admin.permissions.grant("devs", "dev:*:naming/*", "w")
         assert may_hold("ann", "dev", shared=True), "as a Java client"
         assert not may_hold("ann", "prod")
         assert not may_hold("ann", "public")
         assert not may_hold("ann", "dev", "@prod/job", shared=True)
         assert not may_hold("nobody", "public", shared=True)
+        admin.roles.grant("readers", "nobody")
+        assert not may_hold("nobody", "public", shared=True), "a role without permissions"
+        admin.permissions.grant("readers", "public:*:*", "r")
+        assert may_hold("nobody", "public", shared=True)
+        admin.roles.limit("devs", "10.0.0.0/8")
+        assert not may_hold("ann", "dev", shared=True), "outside of the networks of the role"
+        admin.roles.revoke("readers", "nobody")
         with (
             nacos_core.connect(server.address, username="nobody", password="Password-2") as own,
             pytest.raises(nacos_core.AccessDenied),

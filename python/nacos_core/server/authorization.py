@@ -116,12 +116,12 @@ def check_not_read_only(context: Context, request: Request) -> None:
         note_need(context, request, "a role that may do more than read")
 
 
-def check_any_role(context: Context, request: Request) -> None:
-    """Raise ``Denied`` for users without a role."""
-    if request.user is not None and _roles(context).lacks_roles(request.user):
+def check_writer(context: Context, request: Request) -> None:
+    """Raise ``Denied`` for users who may write nowhere. For changes that belong to no namespace."""
+    if request.user is not None and not _roles(context).may_write_somewhere(request.user, request.client_ip):
         if not needs_no_login(context, request):
-            raise with_reason(Denied(f"{REFUSED} User '{request.user}' has no role."), "no-right")
-        note_need(context, request, "a role")
+            raise with_reason(Denied(f"{REFUSED} User '{request.user}' needs the right 'w' somewhere."), "no-right")
+        note_need(context, request, "the right 'w' somewhere")
 
 
 def check_user(context: Context, request: HttpRequest, user: str) -> None:

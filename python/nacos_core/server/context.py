@@ -38,8 +38,8 @@ class Roles(Protocol):
     def may_read_all(self, user: str) -> bool:
         """Return whether a user may read everything except secrets."""
 
-    def lacks_roles(self, user: str) -> bool:
-        """Return whether a user has no role at all."""
+    def may_write_somewhere(self, user: str, address: str) -> bool:
+        """Return whether a user at this address may write any resource."""
 
     def is_read_only(self, user: str) -> bool:
         """Return whether a user may change nothing."""

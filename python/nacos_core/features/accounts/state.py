@@ -264,9 +264,14 @@ class Accounts:
         """Return whether this user or access token may read everything, including administrative data."""
         return READER_ROLE in self._roles_of(user) or self.is_administrator(user)
 
-    def lacks_roles(self, user: str) -> bool:
-        """Return whether this user or access token has no role at all."""
-        return not self._roles_of(user) and not self.is_first_administrator(user)
+    def may_write_somewhere(self, user: str, address: str) -> bool:
+        """Return whether this user or access token has any permission to write from this address."""
+        roles = (self._roles.get(READER_ROLE if it == _ORDINARY_READER_ROLE else it) for it in self._roles_of(user))
+        return self.is_administrator(user) or any(
+            any("w" in each.action for each in role.permissions)
+            and (not role.networks or parse_networks(role.networks).has(address))
+            for role in filter(None, roles)
+        )
 
     def is_read_only(self, user: str) -> bool:
         """Return whether this user or access token must not change anything, not even what every user may change."""

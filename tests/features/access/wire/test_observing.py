@@ -156,7 +156,7 @@ def test_enforcement_lasts_and_no_other_mode_looks_fine(node, accounts, commands
 def test_login_and_lock_of_an_open_node_hold_in_the_next_modes(tmp_path, request):
     (node := NodeThread(tmp_path)).start()
     request.addfinalizer(node.stop)
-    Accounts(node.port).add("cart", shop="r")
+    Accounts(node.port).add("cart", shop="rw")
     call_http(node.port, "POST", "/nacos/v3/auth/user/admin", form={"password": ADMINISTRATOR_PASSWORD})
     Commands(node.url).ok("config", "set", "a", "of shop", "-n", "shop", "--group", "G", "--force")
     node.environment = ENVIRONMENT

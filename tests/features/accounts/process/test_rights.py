@@ -178,7 +178,7 @@ def test_fuzzy_watch_needs_permission_for_the_whole_pattern(node: NodeThread, ac
 
 
 def test_lock_is_released_only_by_its_user_or_an_administrator(node: NodeThread, accounts: Accounts) -> None:
-    owner, other = accounts.add("owner", dev="r"), accounts.add("thief", dev="r")
+    owner, other = accounts.add("owner", dev="w"), accounts.add("thief", dev="w")
     with GrpcConnection(node.grpc_port) as connection, GrpcConnection(node.grpc_port) as second:
         connection.set_up()
         second.set_up()

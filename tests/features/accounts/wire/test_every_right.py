@@ -273,7 +273,7 @@ def test_enforced_namespace_refuses_like_auth_on_beside_an_open_one(tmp_path, ac
     assert refused["observe"][1] == refused["on"][1] - of_applications | drains
 
 
-def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeThread, accounts: Accounts) -> None:
+def test_user_without_permissions_can_do_nothing_over_grpc(node: NodeThread, accounts: Accounts) -> None:
     token = {"accessToken": accounts.add("silent")}
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
@@ -283,4 +283,4 @@ def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeThread,
             assert "User 'silent' needs the right" in answer.body["message"]
         lock = {"key": "k", "lockType": "NACOS_LOCK", "expiredTime": 1000}
         asked = {"lockInstance": lock, "lockOperationEnum": "ACQUIRE"}
-        assert connection.call("LockOperationRequest", asked, token).body["success"] is True
+        assert connection.call("LockOperationRequest", asked, token).body["errorCode"] == 403

@@ -120,7 +120,7 @@ def test_token_names_an_acquisition_only_for_its_user(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     with NodeThread(tmp_path, "--auth", "on", environment=environment) as node, contextlib.ExitStack() as stack:
         accounts = Accounts(node.port)
-        logins = {user: {"accessToken": accounts.add(user)} for user in ("app", "other")}
+        logins = {user: {"accessToken": accounts.add(user, dev="w")} for user in ("app", "other")}
 
         def ask(user: str, operation: str, token: int | None = None) -> dict[str, Any]:
             connection = stack.enter_context(GrpcConnection(node.grpc_port))

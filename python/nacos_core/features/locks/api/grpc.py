@@ -7,6 +7,7 @@ from typing import Annotated, Final
 import msgspec
 
 from nacos_core.common.lock_keys import split_key
+from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.locks import model, rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
@@ -15,7 +16,13 @@ from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockRe
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.proposals import Result
-from nacos_core.server.authorization import check_any_role, check_application_in, check_not_read_only, is_administrator
+from nacos_core.server.authorization import (
+    check_application_in,
+    check_not_read_only,
+    check_writer,
+    is_administrator,
+    may_enter,
+)
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OVER_THRESHOLD, UNREGISTERED, fail
 
@@ -226,13 +233,17 @@ _OPERATIONS: Final = {
 
 
 def _check_right(call: GrpcCall, lock: Lock) -> None:
-    """Ask for any permission in the namespace of a lock. Java clients name none, whatever their own is."""
+    """Ask for any permission in the namespace of a lock.
+
+    Java clients name none, whatever their own is. Their bare key is one of ``public``, so the users of other
+    namespaces need more than the permission to read.
+    """
     context, request = call.context, call.request
     check_not_read_only(context, request)
     if (namespace := split_key(lock.key or "")[0] or lock.namespace) is not None:
         check_application_in(context, request, namespace)
-    else:
-        check_any_role(context, request)
+    elif not may_enter(context, request, DEFAULT_NAMESPACE):
+        check_writer(context, request)
 
 
 @grpc_endpoint("LockOperationRequest", "LockOperationResponse", access="identity", refused_code=OVER_THRESHOLD)
