@@ -112,7 +112,7 @@ def test_config_set_reads_arguments_files_and_stdin(tool: Tool) -> None:
     assert tool.run_ok("config", "get", "c") == "from\nstdin\n"
     tool.run_ok("config", "set", "c", "-", "--force", stdin="again")
     assert tool.run_ok("config", "get", "c") == "again"
-    assert tool.run_ok("config", "remove", "c") == "done\n"
+    assert [tool.run_ok("config", "remove", "c") for _ in range(2)] == ["done\n", "did not exist\n"]
     gone = tool.run("config", "get", "c")
     assert (gone.returncode, gone.stdout) == (1, "")
     assert "c of group DEFAULT_GROUP is not there" in gone.stderr
@@ -272,6 +272,7 @@ def test_commands_print_json(tool: Tool) -> None:
     added = json.loads(line_of(watch))
     assert (added["change"], added["instance"]["ip"]) == ("came", "10.0.0.1")
     assert tool.json("naming", "deregister", "db", "10.0.0.1:80") == {"deregistered": "10.0.0.1:80"}
+    assert tool.run_ok("naming", "deregister", "db", "10.0.0.1:80") == "did not exist\n"
     assert json.loads(line_of(watch)) == added | {"change": "gone"}
     register = tool.start("naming", "register", "db2", "10.0.0.1:80", "--json")
     assert json.loads(line_of(register)) == kept | {"service": "db2"}

@@ -71,5 +71,6 @@ def remove(out: Printer, client: BlockingClient, data_id: str, group: str, terms
         settle(out, client, change)
     elif sys.stderr.isatty() and (hints := explain_absence(client, data_id, group)):
         out.note(f"{data_id} is not here: {'; '.join(hints)}")
-    unchanged = f"{client.namespace} has no {data_id} of group {group}: nothing was changed"
-    report_write(out, change, {"removed": True}, piped="done", done="done", unchanged=unchanged)
+    unchanged = f"{data_id} of group {group} did not exist in {client.namespace}: nothing was changed"
+    piped = "did not exist" if change.state == "unchanged" else "done"
+    report_write(out, change, {"removed": True}, piped=piped, done="done", unchanged=unchanged)

@@ -80,9 +80,11 @@ def deregister(out: Printer, client: BlockingClient, service: str, address: str,
     """Remove a persistent instance, or one whose member is unreachable."""
     ip, port = parse_address(address)
     hosts = client.naming.list(service, group=group, clusters=cluster).hosts
+    is_listed = False  # clients do not get disabled instances
     if not any((each.ip, each.port, each.ephemeral) == (ip, port, False) for each in hosts):
         with suppress(ClientError):  # the admin API may be closed to this user
             hosts = tuple(_by_place(*hosts, *client.naming.stored(service, group=group, clusters=cluster)).values())
+            is_listed = True
     ephemeral = [each for each in hosts if (each.ip, each.port, each.ephemeral) == (ip, port, True)]
     if not all(map(_is_unreachable, ephemeral)):
         raise ClientError(f"{address} is ephemeral: it stays until the client that registered it disconnects")
@@ -90,7 +92,8 @@ def deregister(out: Printer, client: BlockingClient, service: str, address: str,
         client.naming.remove_unreachable(service, ip, port, group=group)
     else:
         client.naming.deregister(service, ip, port, group=group, cluster=cluster, ephemeral=False)
-    out.result({"deregistered": address}, "done")
+    has_existed = not is_listed or any((each.ip, each.port) == (ip, port) for each in hosts)
+    out.result({"deregistered": address}, "done" if has_existed else "did not exist")
 
 
 @main.command("list")
