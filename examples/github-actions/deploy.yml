@@ -35,9 +35,11 @@ jobs:
     concurrency: nacos
     steps:
       - uses: actions/checkout@v4
+        with:
+          ref: main # not the commit of this run: an old run that is repeated would revert the later ones
       - run: pip install "nacos-core[schema] @ $NACOS_CORE"
       - name: Make the changes
-        run: nacos-core config apply nacos --prune --yes --message "commit $GITHUB_SHA" --stop-on-drift --accept-drift "$CODE"
+        run: nacos-core config apply nacos --prune --yes --message "commit $(git rev-parse HEAD)" --stop-on-drift --accept-drift "$CODE"
         env:
           CODE: ${{ inputs.accept_drift }}
           NACOS_CORE_USERNAME: apply # may read, write, and use named secrets (u)

@@ -459,8 +459,13 @@ def test_pipeline_plans_and_applies_with_its_rights(
     login = ("--username", "plan", "--password", "password of plan")
     assert (folder.run("apply", *login), "needs the right 'w'" in folder.errors) == (1, True)
     path = path_with_command(Path(sys.executable).with_name("nacos-core"), tmp_path)
-    runner = {"PATH": path, "NACOS_CORE_SERVER": folder.url, "GITHUB_SHA": "abc", "GITHUB_STEP_SUMMARY": "summary"}
-    for name, job in yaml.safe_load((example / "deploy.yml").read_text())["jobs"].items():
+    runner = {"PATH": path, "NACOS_CORE_SERVER": folder.url, "GITHUB_STEP_SUMMARY": "summary"}
+    git = ["git", "-C", example, "-c", "user.name=ann", "-c", "user.email=ann@example.com"]
+    for arguments in (["init"], ["commit", "--allow-empty", "--no-gpg-sign", "-m", "first"], ["rev-parse", "HEAD"]):
+        head = subprocess.run([*git, *arguments], check=True, capture_output=True, text=True).stdout.strip()
+    jobs = yaml.safe_load((example / "deploy.yml").read_text())["jobs"]
+    assert jobs["apply"]["steps"][0]["with"] == {"ref": "main"}
+    for name, job in jobs.items():
         assert folder.run("plan", "--exit-code", *login) == 5
         step = job["steps"][-1]
         environment = clean_environment() | runner | step["env"] | {"NACOS_CORE_PASSWORD": f"password of {name}"}
@@ -475,7 +480,7 @@ def test_pipeline_plans_and_applies_with_its_rights(
         ("config.publish", "apply"),
         ("config.apply", "apply"),
     ]
-    assert entries[1]["detail"] == "1 changed: commit abc"
+    assert entries[1]["detail"] == f"1 changed: commit {head}"
 
     node.stop()
     node.start()
