@@ -4,12 +4,28 @@ from collections.abc import Callable
 from enum import Enum
 from typing import ClassVar, Self
 
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
+from nacos_core.common.wording import PYTHON, Message, Parts
+
 
 class NacosCoreError(Exception):
     """Base class of all errors that this package raises deliberately."""
 
     wire_kind: ClassVar[str] = ""
     """Its name for our own client, where the codes of Nacos do not tell it from other errors."""
+    diagnostic: Diagnostic | None = None
+    """Its code, and the parameters and actions that it names; None if it has only a text."""
+
+    def __init__(self, message: Message = "", /, *details: object, **named: object) -> None:
+        """Take a text, a template string or a diagnostic. The text of the error is the one for a Python caller."""
+        if not isinstance(message, str):
+            self.diagnostic = to_diagnostic(message, "error")
+        super().__init__(*([PYTHON.render(message), *details] if message else ()), **named)
+
+    @property
+    def parts(self) -> Parts:
+        """Its message, for other readers and for longer messages."""
+        return self.diagnostic.parts if self.diagnostic else (str(self),)
 
     def __reduce__(self) -> tuple[Callable[..., Self], tuple[object, ...], dict[str, object]]:
         """Let an error cross processes, although most constructors take other arguments than ``args``."""
@@ -32,7 +48,7 @@ class ServerRefused(ClientError):
     ``code`` is the error code of the server (protocol/grpc.md section 1.2, protocol/http.md section 8).
     """
 
-    def __init__(self, message: str, code: int = 0, data: object = None) -> None:
+    def __init__(self, message: Message, code: int = 0, data: object = None) -> None:
         super().__init__(message)
         self.code = code
         self.data = data
@@ -186,7 +202,7 @@ class CasMismatch(CommandRefused, ServerRefused):
 
     wire_kind = "conflict"
 
-    def __init__(self, message: str = "Cas publish fail, server md5 may have changed.", code: int = 0) -> None:
+    def __init__(self, message: Message = "Cas publish fail, server md5 may have changed.", code: int = 0) -> None:
         super().__init__(message, code)
 
     @classmethod
@@ -224,7 +240,7 @@ class OverQuota(CommandRefused):
 class AlreadyExists(CommandRefused, ServerRefused):
     """A configuration, a namespace, a user, a token or a webhook was to be created, but exists."""
 
-    def __init__(self, message: str = "config already exist", code: int = 0) -> None:
+    def __init__(self, message: Message = "config already exist", code: int = 0) -> None:
         super().__init__(message, code)
 
 

@@ -15,7 +15,7 @@ from nacos_core.results.keys import ItemEdit, KeyEdit
 
 
 def list_codes(edited):
-    return [each.code + "?" * each.needs_consent for each in edited.warnings]
+    return [each.code + "?" * (each.severity == "objection") for each in edited.warnings]
 
 
 @pytest.mark.parametrize("format", ["yaml", "json"])

@@ -6,7 +6,7 @@ This is not among the results, because every client imports it with its errors.
 from collections.abc import Collection, Sequence
 from typing import Final, Literal
 
-import msgspec
+from nacos_core.common.diagnostics import Diagnostic, Severity
 
 type ObjectionCode = Literal[
     "invalid-syntax",
@@ -55,24 +55,13 @@ ALL: Final = "true"
 _NAMED_COUNT_MAX: Final = 10
 
 
-class Objection(msgspec.Struct, frozen=True):
-    """Why a write is not made until somebody confirms it."""
+class Objection(Diagnostic, frozen=True):
+    """Why a write is not made until somebody confirms it. Its code may be one that only another release knows."""
 
-    code: ObjectionCode
-    text: str
-    """What looks wrong, in English. It quotes no secret."""
-    remedy: str
-    """What to do if it is a mistake."""
-    item: str = ""
-    """`NAMESPACE/GROUP/DATA_ID`, or `NAMESPACE/NAME` for a value; empty if it concerns the whole write."""
-    arguments: dict[str, str] = {}
-    """The names in the text, for programs that translate it. They depend on the code."""
-
-    def __str__(self) -> str:
-        return f"{self.text}: {self.remedy}"
+    severity: Severity = "objection"
 
 
-def is_confirmed(code: ObjectionCode, confirmed: Collection[str]) -> bool:
+def is_confirmed(code: str, confirmed: Collection[str]) -> bool:
     """Return whether the confirmed codes of a write cover this one."""
     return code in confirmed or ALL in confirmed
 

@@ -1,12 +1,14 @@
 """The keys of one configuration, their changes and their history (docs/reference/keys.md)."""
 
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, cast
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.common.wording import Parameter
 from nacos_core.results.conversions import Time
 
 KeyType: TypeAlias = Literal["text", "number", "boolean", "null", "list", "section"]
@@ -109,6 +111,19 @@ class KeyWarning(msgspec.Struct, rename="camel"):
     """The application may not get what the author means, so it is also an objection to the write."""
     instead: Spelling | None = None
     """The spelling that gives the other meaning of the same value, if there is one."""
+
+    @classmethod
+    def of(cls, diagnostic: Diagnostic) -> KeyWarning:
+        """Return this view of a diagnostic."""
+        arguments = dict(diagnostic.arguments)
+        code, key = cast("WarningCode", diagnostic.code), arguments.pop("key", "")
+        if not key and code != "meeting":
+            return cls("other", str(diagnostic))
+        named = (
+            each.value for each in diagnostic.remedy_parts if isinstance(each, Parameter) and each.name == "spelling"
+        )
+        instead = next((cast("Spelling", each) for each in named if isinstance(each, str)), None)
+        return cls(code, str(diagnostic), key, arguments, diagnostic.severity == "objection", instead)
 
 
 class KeyChange(msgspec.Struct, rename="camel"):

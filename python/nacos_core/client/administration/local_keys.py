@@ -29,7 +29,7 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.masking.hiding import hidden_difference
 from nacos_core.results.config import StoredConfig
-from nacos_core.results.keys import ConfigKey, KeysChanged, KeysRequest
+from nacos_core.results.keys import ConfigKey, KeysChanged, KeysRequest, KeyWarning
 
 ATTEMPTS_COUNT_MAX: Final = 10
 _PAUSE_SECONDS: Final = 0.1
@@ -80,7 +80,7 @@ class LocalKeys:
             shown.objections = remote.select_unconfirmed(objections)
         else:
             await remote.settle(objections)
-            shown.coded_warnings = [each for each in edited.warnings if not each.needs_consent]
+            shown.coded_warnings = [each for each in shown.coded_warnings if not each.needs_consent]
             shown.warnings = [each.text for each in shown.coded_warnings]
         if is_dry_run or not edited.changed:
             warn(*map(respell, shown.warnings))
@@ -158,8 +158,8 @@ class LocalKeys:
         else:
             contents, name = (before.stored.content, edited.content.stored.content), self._data_id
             difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
-        texts = [each.text for each in edited.warnings]
-        return KeysChanged("", "checked", changes, difference, texts, coded_warnings=edited.warnings)
+        coded = list(map(KeyWarning.of, edited.warnings))
+        return KeysChanged("", "checked", changes, difference, [each.text for each in coded], coded_warnings=coded)
 
 
 def _choose_pause(spent_seconds: float) -> float:

@@ -18,6 +18,7 @@ from nacos_core.client.threads import run_sync
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER, Key
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Parameter, join
 from nacos_core.domain.config import objections
 from nacos_core.domain.values.references import list_references
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
@@ -167,7 +168,8 @@ class OneConfig:
             needs_login = isinstance(error, AccessDenied) and error.is_anonymous and "type" in unknown  # also to write
             if not needs_login and (lost := [name for name in unknown if getattr(wanted, name) is None]):
                 text = f"Nacos would reset the {' and the '.join(lost)} of {key[2]}, which could not be read ({error})"
-                found.append(Objection("loses-attributes", text, f"give --{' and --'.join(lost)}", "/".join(key)))
+                remedy = t"give {join(' and ', map(Parameter, lost))}"
+                found.append(Objection.of("loses-attributes", text, remedy, "/".join(key)))
         omitted = {name: text for name, text in kept.items() if getattr(wanted, name) is None}
         if not wanted.encrypted_data_key:
             type = wanted.type or format_of(self._data_id, kept["type"] or DEFAULT_TYPE)

@@ -21,6 +21,7 @@ from nacos_core.client.threads import run_sync
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import namespace_of
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import action
 from nacos_core.errors import CasMismatch, SettingsError
 from nacos_core.formats.comparison.pairs import Pair
 from nacos_core.formats.content_types import DEFAULT_TYPE
@@ -61,8 +62,9 @@ async def foresee_promotion(
 def object_to_secrets(shown: KeyPromotion) -> list[Objection]:
     """Object to a promotion that gives the target a password of the source."""
     keys = ", ".join(each.key for each in shown.keys if MASK in (each.source or ""))
-    text, remedy = f"the target would get a secret of the source with {keys}", "set its own with `config key set`"
-    return [Objection("copies-secret", text, remedy)] if keys else []
+    text = f"the target would get a secret of the source with {keys}"
+    remedy = t"set its own with {action('config key set')}"
+    return [Objection.of("copies-secret", text, remedy)] if keys else []
 
 
 @asynccontextmanager

@@ -124,7 +124,7 @@ class Remote:
     def _confirmed(self) -> list[str]:
         return self.headers[FORCE_HEADER].split(",") if FORCE_HEADER in self.headers else []
 
-    def has_confirmed(self, code: ObjectionCode) -> bool:
+    def has_confirmed(self, code: str) -> bool:
         """Return whether this write has confirmed the objections with a code."""
         return is_confirmed(code, self._confirmed)
 

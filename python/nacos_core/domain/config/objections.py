@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Parameter, action
 from nacos_core.domain.values.references import list_references
 from nacos_core.formats.content_types import DEFAULT_TYPE, find_keyed_format
 
@@ -41,8 +42,8 @@ def object_to_line(key: Key, type: str, new: str, old: str, *, may_view: bool = 
     elif _drops_settings(line, old, may_view=may_view):
         lines_count = sum(1 for each in old.splitlines() if each.strip())
         lost = f"all {lines_count} lines" if may_view and lines_count > 1 else "the whole content"
-        remedy = f"`nacos-core config key set {data_id} KEY VALUE` changes one key, and keeps the others"
-        yield Objection("replaces-content", f"this one line replaces {lost} of {data_id}", remedy, "/".join(key))
+        remedy = t"{action('config key set', data_id, rest='KEY VALUE')} changes one key, and keeps the others"
+        yield Objection.of("replaces-content", f"this one line replaces {lost} of {data_id}", remedy, "/".join(key))
 
 
 def _drops_settings(line: str, old: str, *, may_view: bool) -> bool:
@@ -58,7 +59,8 @@ def _drops_settings(line: str, old: str, *, may_view: bool) -> bool:
 def object_to_file_name(data_id: str, name: str) -> Objection:
     """Return the objection to a content that is the name of a file."""
     text = f"clients would get the text {name} as {data_id}, and not a file"
-    return Objection("file-name", text, f"--file {name.removeprefix('@')} reads the file")
+    content = Parameter("content", option=f"--file {name.removeprefix('@')}")
+    return Objection.of("file-name", text, t"give the text of the file with {content}")
 
 
 def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
@@ -66,8 +68,9 @@ def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
     if added := sorted(set(list_references(new)) - set(list_references(old))):
         reference = f"${{{{ {added[0][3:-2]} }}}}"
         text = f"{key[2]} is no template, so clients would get {reference} as it is written"
-        remedy = "--values fills it in, and --no-values keeps the text (in a folder: `values: true` or `false`)"
-        yield Objection("unfilled-reference", text, remedy, "/".join(key), {"reference": reference})
+        fill, keep = Parameter("values", True), Parameter("values", False)
+        remedy = t"{fill} fills it in, and {keep} keeps the text (in a folder: `values: true` or `false`)"
+        yield Objection.of("unfilled-reference", text, remedy, "/".join(key), {"reference": reference})
 
 
 def object_to_conflict(key: Key, new: str, old: str) -> Iterator[Objection]:
@@ -94,10 +97,8 @@ def object_to_syntax(key: Key, type: str, why: str) -> Objection:
 
 def object_to_namespace(namespace: str, why: str) -> Objection:
     """Return the objection to a write into a namespace that does not exist."""
-    text, _, guess = why.partition("; ")
-    remedy = f"{guess} Correct" if guess else "correct"
-    remedy += f" the id, or run `nacos-core namespace add {namespace}`"
-    return Objection("unknown-namespace", text, remedy, arguments={"namespace": namespace})
+    remedy = t"correct the id, or run {action('namespace add', namespace)}"
+    return Objection.of("unknown-namespace", why, remedy, arguments={"namespace": namespace})
 
 
 def object_to_omissions(archive: Archive, invalid: Iterable[Name] = ()) -> list[Objection]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.folders import ApplyFolder, FolderMarks, find_revision
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _NAMED_CHANGES_COUNT: Final = 3
-_REMEDY: Final = "to keep it, export the folder again with --prune, and commit the files concerned"
+_REMEDY: Final = t"to keep it, export the folder again with {Parameter('prune', True)}, and commit the files concerned"
 
 
 class Position(NamedTuple):
@@ -90,7 +91,7 @@ def _object(key: Key, found: VersionStanding, *, exists: bool) -> Objection:
         event = f"was {'written' if exists else 'removed'} on the server, and the folder does not know that"
     authors = "; ".join(map(_describe, found.changes)) or "the history no longer has author and reason"
     name = f"the value {item}" if key[1] == VALUE_GROUP else item
-    return Objection("undoes-change", f"{name} {event} ({authors}), and the apply would undo that", _REMEDY, item)
+    return Objection.of("undoes-change", f"{name} {event} ({authors}), and the apply would undo that", _REMEDY, item)
 
 
 def _describe(change: ServerChange) -> str:

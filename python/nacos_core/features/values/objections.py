@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Parameter
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
@@ -23,8 +24,8 @@ def object_to_value(values: Values, change: ValueChange, *, is_typed: bool) -> I
     if not change.is_secret:
         if old is None and hiding.hide_value(name, text) != text:
             why = f"{change.reference} looks like a secret, but every viewer could read it as a plain value"
-            remedy = "--secret keeps it hidden; in a folder, write {secret: true}"
-            yield Objection("plain-secret", why, remedy, change.reference)
+            hide = t"{Parameter('secret', True)} keeps it hidden; in a folder, write {{secret: true}}"
+            yield Objection.of("plain-secret", why, hide, change.reference)
     elif is_typed and (old is None or text != old.current.text) and (doubt := _doubt_secret(text)):
         kind, why, remedy = doubt
         yield Objection("doubtful-secret", f"the secret {name} {why}", remedy, change.reference, {"kind": kind})

@@ -6,18 +6,21 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.common.wording import Parameter
 from nacos_core.formats.keys.admission import check_edits
 from nacos_core.formats.keys.checks import check_result
 from nacos_core.formats.keys.content import HAS_REFERENCE, OPENING, KeyedContent
 from nacos_core.formats.keys.given import Given, read_json, warn_of_type
 from nacos_core.formats.keys.lists import ListChange, compare_lists
 from nacos_core.formats.keys.names import is_condition, split_item, split_key, split_logger
+from nacos_core.formats.keys.objections import warn_of_key
 from nacos_core.formats.keys.outline import Edit, ItemEditor, Setting, Single, Uncertain, Value
 from nacos_core.formats.keys.reading import BOM
 from nacos_core.formats.keys.typed import find_meaning, to_json
 from nacos_core.formats.keys.warnings import warn_of_place, warn_of_uses
 from nacos_core.formats.masking.hiding import MASK
-from nacos_core.results.keys import ItemEdit, KeyEdit, KeyWarning
+from nacos_core.results.keys import ItemEdit, KeyEdit
 
 _is_new_name = re.compile(r"[^\s.\[\]]++(?>\.[^\s.\[\]]++|\[[^\[\]]++])*+").fullmatch
 
@@ -28,7 +31,7 @@ class Edited(NamedTuple):
     content: KeyedContent
     changed: list[str]
     """The keys whose values differ now. Without any, the content has the same bytes."""
-    warnings: list[KeyWarning]
+    warnings: list[Diagnostic]
     edits: list[KeyEdit]
     """The same change in the form that the log stores, and that members of 0.6.0 can read: with the names of the
     content, with whole lists in the place of items, and without the spellings ``boolean`` and ``number``."""
@@ -74,7 +77,7 @@ class _Editor:
 
     def __init__(self, content: KeyedContent, is_exact: bool) -> None:
         self.content, self._is_exact = content, is_exact
-        self.warnings: list[KeyWarning] = []
+        self.warnings: list[Diagnostic] = []
         self.made: dict[str, KeyEdit] = {}
         """As in ``Edited.edits``, by key."""
         self._keys: dict[str, str] = {}
@@ -110,8 +113,9 @@ class _Editor:
             return given
         other = self.content.hide_key(twin.key)
         if self.content.twins.find_same(name, scope):
-            text = f"{given} is written as {other}, which is the same key for Spring: --exact adds a second key"
-            self.warnings.append(KeyWarning("other-spelling", text, given, {"other": other}, needs_consent=True))
+            text = f"{given} is written as {other}, which is the same key for Spring"
+            remedy = t"{Parameter('exact', True)} adds a second key"
+            self.warnings.append(warn_of_key("other-spelling", given, text, remedy, is_objection=True, other=other))
             return twin.key
         return "{}[{}]".format(*split_logger(name)) + given.removeprefix(name)  # brackets keep two loggers apart
 
@@ -248,7 +252,7 @@ class _Editor:
         value = read_json(edit.key, to_json(given.read_item(old)))  # as a request for later will write it again
         self.warnings += given.warnings
         if edit.index is None and find_meaning(value) in map(find_meaning, old):
-            self.warnings.append(KeyWarning("item-exists", f"{edit.key} has this item already", edit.key))
+            self.warnings.append(warn_of_key("item-exists", edit.key, f"{edit.key} has this item already"))
             return ListChange()
         if (edit.index or 0) > len(old):
             raise Uncertain(f"{edit.key}: the index of a new item is 0 to {len(old)}, not {edit.index}")

@@ -7,11 +7,14 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, Final
 
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.common.wording import Parameter
 from nacos_core.formats.keys.names import split_logger
+from nacos_core.formats.keys.objections import name_spelling, warn_of_key
 from nacos_core.formats.keys.outline import Outline, Single, Uncertain, Value
 from nacos_core.formats.keys.typed import FALSE_WORDS, TRUE_WORDS
 from nacos_core.formats.tree import LENIENT_DEPTH_MAX
-from nacos_core.results.keys import KeyWarning, Spelling
+from nacos_core.results.keys import Spelling
 
 _NUMBER_CHARACTERS_MAX: Final = 400
 """The parsers of Java take at most about 1,000."""
@@ -56,7 +59,7 @@ class Given:
 
     def __init__(self, outline: Outline[Any], key: str, text: str, spelling: Spelling) -> None:
         self._outline, self._key, self._text, self._spelling = outline, key, text, spelling
-        self.warnings: list[KeyWarning] = []
+        self.warnings: list[Diagnostic] = []
 
     def read(self, old: Value | None) -> Value:
         """Return the value for a key that has this one now; None stands for a new key."""
@@ -146,19 +149,23 @@ class Given:
         number = spell_number(self._text)
         if number and _loses_digits(number):
             why = "applications read it with other digits, as 1.1 for 1.10"
-            text = f"the value of {self._key} is a number, so {why}: --as text keeps them"
-            self.warnings.append(KeyWarning("loses-digits", text, self._key, needs_consent=True, instead="text"))
+            text = f"the value of {self._key} is a number, so {why}"
+            remedy = t"{name_spelling('text')} keeps them"
+            self.warnings.append(warn_of_key("loses-digits", self._key, text, remedy, is_objection=True))
         return number
 
     def _follow_text(self, old: Single) -> Single:
         text = self._text
         if self._spelling == "auto" and text != old.text and _lacks_only_line_breaks(text, old.text):
-            warning = f"{self._key} keeps the line break at its end, which shells drop: --as text removes it"
-            self.warnings.append(KeyWarning("line-break-kept", warning, self._key, instead="text"))
+            warning = f"{self._key} keeps the line break at its end, which shells drop"
+            self.warnings.append(
+                warn_of_key("line-break-kept", self._key, warning, t"{name_spelling('text')} removes it")
+            )
             return old
         if self._spelling == "auto" and old.text and not text:
-            warning = f"{self._key} would become empty: check that the variable of your shell is set, or add --as text"
-            self.warnings.append(KeyWarning("empties", warning, self._key, needs_consent=True))
+            warning = f"{self._key} would become empty"
+            remedy = t"check that the variable of your shell is set, or add {name_spelling('text')}"
+            self.warnings.append(warn_of_key("empties", self._key, warning, remedy, is_objection=True))
         if not self._outline.has_types:
             self._compare_looks(old.text)
         elif self._spelling == "auto":
@@ -187,7 +194,9 @@ class Given:
         else:
             return
         text = f"{self._key} has a {before}, and its new value is none"
-        self.warnings.append(KeyWarning("unlike-before", text, self._key, {"before": before}, needs_consent=True))
+        self.warnings.append(
+            warn_of_key("unlike-before", self._key, text, "correct the value", is_objection=True, before=before)
+        )
 
     def _guess(self) -> Single:
         text, word = self._text, self._text.lower()
@@ -209,16 +218,20 @@ class Given:
         return not split_logger(self._key)[1]  # `off` is a level
 
     def _warn_of_text(self, resembles: str, *, needs_consent: bool = True) -> None:
-        instead = _SPELLINGS[resembles]
-        text = f"the value of {self._key} is a text, although it looks like a {resembles}: --as {instead} makes it one"
-        arguments = {"resembles": resembles}
-        self.warnings.append(KeyWarning("stays-text", text, self._key, arguments, needs_consent, instead))
+        text = f"the value of {self._key} is a text, although it looks like a {resembles}"
+        remedy = t"{name_spelling(_SPELLINGS[resembles])} makes it one"
+        self.warnings.append(
+            warn_of_key("stays-text", self._key, text, remedy, is_objection=needs_consent, resembles=resembles)
+        )
 
 
-def warn_of_type(key: str, before: str, after: str, spelling: Spelling, subject: str = "") -> KeyWarning:
+def warn_of_type(key: str, before: str, after: str, spelling: Spelling, subject: str = "") -> Diagnostic:
     """Return the warning that a value has another type than the one before it."""
     text = f"the type of {subject}{key} changes from {before} to {after}"
-    return KeyWarning("type-changes", text, key, {"before": before, "after": after}, spelling in ("auto", "kept"))
+    if spelling not in ("auto", "kept"):
+        return warn_of_key("type-changes", key, text, before=before, after=after)
+    remedy = t"correct the value, or name its new type with {Parameter('spelling', option='--as')}"
+    return warn_of_key("type-changes", key, text, remedy, is_objection=True, before=before, after=after)
 
 
 def _lacks_only_line_breaks(text: str, old: str) -> bool:

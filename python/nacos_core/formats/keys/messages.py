@@ -4,7 +4,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from nacos_core.results.keys import ConfigKey, ItemEdit, KeyChange, KeyEdit, KeyWarning
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.results.keys import ConfigKey, ItemEdit, KeyChange, KeyEdit
 
 LENGTH_BYTES: Final = 4
 
@@ -102,7 +103,7 @@ class EditedKeys(msgspec.Struct):
     content: str
     changes: list[KeyChange] = []
     difference: str = ""
-    warnings: list[KeyWarning] = []
+    warnings: list[Diagnostic] = []
     unexpected: list[str] = []
     """Keys that are not as the caller saw them. If there are any, nothing was edited."""
     edits: list[KeyEdit] = []

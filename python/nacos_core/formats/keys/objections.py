@@ -1,26 +1,30 @@
-"""The objections to edits of keys: the warnings after which an application may not get what the author means."""
+"""The diagnostics of edits of keys. After an objection, an application may not get what the author means."""
 
 from collections.abc import Iterable
-from typing import Final, cast
 
+from msgspec.structs import asdict, replace
+
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection, ObjectionCode
-from nacos_core.results.keys import KeyWarning
-
-_REMEDIES: Final[dict[ObjectionCode, str]] = {
-    "type-changes": "correct the value, or name its new type with --as",
-    "unlike-before": "correct the value",
-    "still-used": "change those keys too",
-    "filled-in": "choose a value without that",
-}
-"""The texts of the other warnings end with their remedy."""
+from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Message, Parameter
+from nacos_core.results.keys import Spelling, WarningCode
 
 
-def list_objections(config: Key, warnings: Iterable[KeyWarning]) -> list[Objection]:
-    """Return the objections among the warnings about the keys of a configuration."""
-    found = []
-    for each in (each for each in warnings if each.needs_consent):
-        code = cast("ObjectionCode", each.code)
-        text, _, remedy = (each.text, "", _REMEDIES[code]) if code in _REMEDIES else each.text.rpartition(": ")
-        found.append(Objection(code, text, remedy, "/".join(config), {"key": each.key, **each.arguments}))
-    return found
+def warn_of_key(
+    code: WarningCode, key: str, text: str, remedy: Message = "", *, is_objection: bool = False, **arguments: str
+) -> Diagnostic:
+    """Return a warning or an objection about a key."""
+    severity = "objection" if is_objection else "warning"
+    return Diagnostic.of(code, text, remedy, arguments={"key": key, **arguments}, severity=severity)
+
+
+def name_spelling(spelling: Spelling) -> Parameter:
+    """Return the parameter that gives a value this type."""
+    return Parameter("spelling", spelling, f"--as {spelling}")
+
+
+def list_objections(config: Key, diagnostics: Iterable[Diagnostic]) -> list[Objection]:
+    """Return the objections among the diagnostics about the keys of a configuration."""
+    found = (Objection(**asdict(each)) for each in diagnostics if each.severity == "objection")
+    return [replace(each, item="/".join(config)) for each in found]

@@ -4,35 +4,36 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.formats.keys.content import KeyedContent
+from nacos_core.formats.keys.objections import warn_of_key
 from nacos_core.formats.keys.outline import Setting
 from nacos_core.formats.keys.similar import find_similar
 from nacos_core.formats.keys.twins import identify
-from nacos_core.results.keys import KeyWarning
 
 _NAMED_COUNT_MAX: Final = 10
 _placeholder = re.compile(r"\$\{([^${}:]++)}")
 """One without a default."""
 
 
-def warn_of_place(content: KeyedContent, key: str, new: Setting[Any]) -> Iterator[KeyWarning]:
+def warn_of_place(content: KeyedContent, key: str, new: Setting[Any]) -> Iterator[Diagnostic]:
     """Yield the warnings about the other keys of a content into which a setting is written."""
     if twin := content.twins.find(new.name, new.scope):
         other = content.hide_key(twin.key)
         text = f"{new.key} and {other} are two spellings of one key for Spring, which reads only one of them"
-        yield KeyWarning("two-spellings", text, key, {"other": other})
+        yield warn_of_key("two-spellings", key, text, other=other)
     elif new.key not in content.settings and (similar := find_similar(new.name, content.settings.values())):
         other = content.hide_key(similar)
-        yield KeyWarning("similar-key", f"{new.key} is a new key, and resembles {other}", key, {"other": other})
+        yield warn_of_key("similar-key", key, f"{new.key} is a new key, and resembles {other}", other=other)
     if content.format == ENV_TYPE and _has_unknown_variable(content, new):
         text = f"python-dotenv replaces ${{NAME}} in {new.key}, with nothing unless the environment has that variable"
-        yield KeyWarning("filled-in", text, key, needs_consent=True)
+        yield warn_of_key("filled-in", key, text, "choose a value without that", is_objection=True)
     if not new.scope:
         own = _identify(content, new.name)
         profiled = (each for each in content.settings.values() if each.scope)
         if others := _join(content, [each for each in profiled if _identify(content, each.name) == own]):
-            yield KeyWarning("overridden", f"{others} still overrides {new.key}", key, {"others": others})
+            yield warn_of_key("overridden", key, f"{others} still overrides {new.key}", others=others)
 
 
 def _has_unknown_variable(content: KeyedContent, new: Setting[Any]) -> bool:
@@ -45,7 +46,7 @@ def _list_placeholders(setting: Setting[Any]) -> set[str]:
     return {name for each in setting.values.values() for name in _placeholder.findall(each.text)}
 
 
-def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[KeyWarning]:
+def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[Diagnostic]:
     """Warn if a content has ``${name}`` for a key that it no longer has. Spring fails at such a placeholder."""
     own, settings = _identify(content, removed.name), content.settings.values()
     scopes = {each.scope for each in settings if _identify(content, each.name) == own}
@@ -58,7 +59,7 @@ def warn_of_uses(content: KeyedContent, removed: Setting[Any]) -> Iterator[KeyWa
 
     if others := _join(content, list(filter(is_user, settings))):
         text = f"{others} still uses ${{{removed.name}}}: the application fails unless another source has that key"
-        yield KeyWarning("still-used", text, removed.key, {"others": others}, needs_consent=True)
+        yield warn_of_key("still-used", removed.key, text, "change those keys too", is_objection=True, others=others)
 
 
 def _identify(content: KeyedContent, name: str) -> str:

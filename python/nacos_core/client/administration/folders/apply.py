@@ -39,6 +39,7 @@ from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.objections import Objection
 from nacos_core.common.suggestions import explain_unknown_namespace, most_similar
+from nacos_core.common.wording import Parameter
 from nacos_core.config_folders.folder import BLANK_REMEDY, SeedFolder
 from nacos_core.domain.config.objections import object_to_namespace
 from nacos_core.domain.config.rules import read_message
@@ -238,11 +239,9 @@ class Run:
         own = self._remote.namespace
         changed = {each.key[0] for each in found.steps} | {each.key[0] for each in found.values.steps}
         if self._scope.get("namespace") is None and own != DEFAULT_NAMESPACE and changed - {own}:
-            source = option("a context or NACOS_CORE_NAMESPACE", "the namespace of the client")
-            text = (
-                f"this changes {', '.join(sorted(changed - {own}))}, because {source} does not limit a folder to {own}"
-            )
-            yield Objection("other-namespace", text, f"{option('--namespace', 'the argument namespace')} does")
+            text = f"this changes {', '.join(sorted(changed - {own}))}"
+            text += f", because the default namespace does not limit a folder to {own}"
+            yield Objection.of("other-namespace", text, t"{Parameter('namespace')} does")
         for id in found.new_namespaces:  # a folder names new namespaces all the time, but rarely such a similar one
             if id != self._scope.get("namespace") and most_similar(id, found.known_namespaces, 0.7):
                 yield object_to_namespace(id, explain_unknown_namespace(id, found.known_namespaces))

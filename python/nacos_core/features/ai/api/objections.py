@@ -8,6 +8,7 @@ from typing import Final, Literal
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import action
 from nacos_core.domain.ai import rules
 from nacos_core.features.ai.documents import PARTS, ServerRecord, find_server, read_server
 from nacos_core.features.ai.index import McpIndex, versions_data_id
@@ -135,5 +136,5 @@ def _object_to_list(key: Key, before: ServerRecord, after: ServerRecord | None) 
 
 def _build(effect: _Effect, key: Key, name: str, version: str = "", next: str = "") -> Objection:
     arguments = {"kind": effect, "name": name, "version": version, "next": next}
-    remedy = "leave out the configurations of the registry, and change it with `nacos-core ai`"
-    return Objection("published-version", _TEXTS[effect].format_map(arguments), remedy, "/".join(key), arguments)
+    remedy = t"leave out the configurations of the registry, and change it with {action('ai')}"
+    return Objection.of("published-version", _TEXTS[effect].format_map(arguments), remedy, "/".join(key), arguments)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import action
 from nacos_core.features.changes.review.state import Request, Reviews
 from nacos_core.features.changes.rollouts.commands import StartChangeRollout
 from nacos_core.features.changes.rollouts.state import Rollout, Rollouts
@@ -27,19 +28,19 @@ def object_to_meeting(
     if meeting.effect == "overwrites" and not (is_folder or (isinstance(other, Request) and other.computed_keys)):
         return None  # one whole content after the other, as for the begin and the end of a sale
     id, item, is_rollout = meeting.id, meeting.item, meeting.is_rollout
-    end = f"`nacos-core changes {'undo' if is_rollout else 'withdraw'} {id}`"
+    end = action("changes undo" if is_rollout else "changes withdraw", id)
     arguments = {"id": id, "effect": meeting.effect}
     if meeting.effect in _ENDING and not is_unchanged:
         verb = {"overwrites": "would overwrite", "competes": "may end", "may-outdate": "may end"}
         text = f"this write {verb.get(meeting.effect, 'would end')} {id}, which "
         text += f"rolls out {item}" if is_rollout else f"is planned for {item}"
-        return Objection("ends-change", text, f"wait for that change, or end it with {end}", item, arguments)
+        return Objection.of("ends-change", text, t"wait for that change, or end it with {end}", item, arguments)
     if meeting.effect == "revives":
         text = f"{id} is outdated, but would be applied to {item} after this write"
-        return Objection("revives-change", text, f"end it with {end} first", item, arguments)
+        return Objection.of("revives-change", text, t"end it with {end} first", item, arguments)
     if meeting.effect == "overtaken-by" and is_rollout and is_unchanged:
         text = f"this write changes nothing, because {id} still rolls out another version of {item} to the clients"
-        return Objection("overtaken", text, f"{end} aborts that", item, arguments)
+        return Objection.of("overtaken", text, t"{end} aborts that", item, arguments)
     return None
 
 

@@ -10,6 +10,7 @@ from nacos_core._core import HttpRequest
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.common.objections import Objection, is_confirmed
 from nacos_core.common.suggestions import explain_unknown_namespace
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.config import objections
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config.change_sets import ApplyChanges, find_filler
@@ -96,8 +97,8 @@ class Objector:
         is_copy = write.label is not None or isinstance(write.command, ApplyChanges)  # it may have a remark of Nacos
         if schema and (is_schema(schema) or not is_copy) and (why := explain_unenforced(schema, new.type)):
             text = f"the schema of {edit.data_id} would check nothing, because {why}"
-            remedy = "attach a JSON Schema, and give the type with --type"
-            yield Objection("schema-unenforced", text, remedy, "/".join(edit.key), {"type": new.type})
+            remedy = t"attach a JSON Schema, and give the type with {Parameter('type')}"
+            yield Objection.of("schema-unenforced", text, remedy, "/".join(edit.key), {"type": new.type})
 
     def _object_to_apply(self, command: ApplyChanges) -> Iterator[Sequence[Objection]]:
         """Yield after each item."""

@@ -11,6 +11,7 @@ import trio
 from msgspec.structs import replace
 
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
@@ -72,7 +73,8 @@ class SyntaxCheck:
             verdict, why = await self._inspect(subject, deadline)
             if verdict == ValidationResult.UNKNOWN:
                 text = f"{subject.data_id} could not be checked as {subject.type}, because {why}"
-                yield Objection("unchecked", text, "try again with a longer --timeout", "/".join(key), {"why": why})
+                remedy = t"try again with a longer {Parameter('timeout_seconds', option='--timeout')}"
+                yield Objection.of("unchecked", text, remedy, "/".join(key), {"why": why})
             elif verdict != ValidationResult.FITS:
                 before = precedent and await self._inspect(replace(subject, content=precedent), deadline)
                 if not before or before[0] != ValidationResult.TYPE:

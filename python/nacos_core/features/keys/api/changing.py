@@ -114,7 +114,7 @@ class _Change:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
         objections = list_objections(self._config, edited.warnings)
-        warnings = [each for each in edited.warnings if self._is_dry_run or not each.needs_consent]
+        warnings = [KeyWarning.of(it) for it in edited.warnings if self._is_dry_run or it.severity != "objection"]
         texts, edits = [each.text for each in warnings], _merge_edits(start, edited)
         if self._has_values:  # on another base, its edits alone would not make a template
             edits = ()

@@ -10,6 +10,7 @@ from nacos_core import limits
 from nacos_core._core import HttpRequest
 from nacos_core.common.names import KEEP_BASE_HEADER, Key
 from nacos_core.common.objections import Objection, is_confirmed
+from nacos_core.common.wording import action
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import CasMismatch
 from nacos_core.features.changes.review.api.base_guard import find_bases
@@ -58,8 +59,9 @@ class StrictConditions:
             user = f" by {change.user}" if change.user else ""
             event = f"was changed{user} at {timestamp(change.time).partition('.')[0]}Z, after the gray release began"
             text = f"{promotion.data_id} {event}, and a promotion would undo that"
-            remedy = "see `config history`, stop the release, and start a new one that has that change"
-            write.objections += (Objection("undoes-change", text, remedy, "/".join(promotion.key)),)
+            history = action("config history", promotion.data_id)
+            remedy = t"see {history}, stop the release, and start a new one that has that change"
+            write.objections += (Objection.of("undoes-change", text, remedy, "/".join(promotion.key)),)
         write.seen_md5 = self._configs.md5(*promotion.key)
 
     async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:

@@ -1,0 +1,78 @@
+"""The one type for all that the node or the client has to say about a request (docs/reference/diagnostics.md).
+
+This is not among the results, because every client imports it with its errors.
+"""
+
+from typing import Any, Literal, Self
+
+import msgspec
+from msgspec.structs import replace
+
+from nacos_core.common.wording import HTTP, Message, Parts, Reader, to_parts
+
+type Severity = Literal["note", "warning", "objection", "error"]
+
+
+class Diagnostic(msgspec.Struct, frozen=True, rename="camel"):
+    """A note, a warning, an objection or an error."""
+
+    code: str
+    """For programs and translations. `other` stands for all that have no code of their own."""
+    text: str
+    """What is the matter, in English. It quotes no secret."""
+    remedy: str = ""
+    """What to do about it."""
+    item: str = ""
+    """`NAMESPACE/GROUP/DATA_ID`, or `NAMESPACE/NAME` for a value; empty if it concerns the whole request."""
+    arguments: dict[str, str] = {}
+    """The names in the text, for programs that translate it. They depend on the code."""
+    severity: Severity = "warning"
+    """An objection stops a write until it is confirmed."""
+    text_parts: Parts = ()
+    """The text with its parameters and actions as data; empty if it names none."""
+    remedy_parts: Parts = ()
+    """The same for the remedy."""
+
+    @classmethod
+    def of(
+        cls,
+        code: str,
+        text: Message,
+        remedy: Message = "",
+        item: str = "",
+        arguments: dict[str, str] | None = None,
+        **fields: Any,
+    ) -> Self:
+        """Build one from messages, which may name parameters and actions. ``fields`` are its further fields."""
+        built = cls(code, HTTP.render(text), HTTP.render(remedy), item, arguments or {}, **fields)
+        return replace(built, text_parts=_keep_data(text), remedy_parts=_keep_data(remedy))
+
+    @property
+    def parts(self) -> Parts:
+        """The text and the remedy as one message."""
+        remedy = (": ", *(self.remedy_parts or (self.remedy,))) if self.remedy else ()
+        return to_parts((*(self.text_parts or (self.text,)), *remedy))
+
+    def __str__(self) -> str:
+        return f"{self.text}: {self.remedy}" if self.remedy else self.text
+
+
+def reword[Kind: Diagnostic](diagnostic: Kind, reader: Reader) -> Kind:
+    """Return a copy whose text and remedy are spelled for this reader."""
+    text, remedy = diagnostic.text_parts or diagnostic.text, diagnostic.remedy_parts or diagnostic.remedy
+    return replace(diagnostic, text=reader.render(text), remedy=reader.render(remedy))
+
+
+def _keep_data(message: Message) -> Parts:
+    parts = to_parts(message)
+    return () if all(isinstance(each, str) for each in parts) else parts
+
+
+def to_diagnostic(message: Message, severity: Severity = "warning") -> Diagnostic:
+    """Return a diagnostic as it is, and any other message as one without a code of its own."""
+    return message if isinstance(message, Diagnostic) else Diagnostic.of("other", message, severity=severity)
+
+
+def refusal(code: str, text: Message, /, **arguments: str | int) -> Diagnostic:
+    """Return the message of an error that has a code, so that the console can word it. Arguments quote no secret."""
+    return Diagnostic.of(code, text, arguments={name: str(it) for name, it in arguments.items()}, severity="error")
