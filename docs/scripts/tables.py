@@ -11,9 +11,6 @@ from reference.limits import list_limits
 from reference.metrics import list_metrics
 
 from nacos_core.domain.releases import RELEASES
-from nacos_core.features.changes.review.commands.guarded import Guarded
-from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget
-from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.replication.commands import Command
 from nacos_core.settings import OPTIONS
@@ -23,21 +20,10 @@ from nacos_core.system.trouble_kinds import KINDS
 MARK = "<!-- `make api` writes the rest of this page -->"
 
 COMMANDS = {str(each.__struct_config__.tag): each for feature in FEATURES for each in feature.commands}
-NEWER_COMMANDS = {
-    "the record of runs [without authentication](users.md#data-that-has-run-with-authentication)": (
-        "administrator.prepare authentication.note signing-key.replace"
-    ),
-    "marking the requests of a [removed user](users.md#removed-users)": "user.disown",
-}
+NEWER_COMMANDS: dict[str, str] = {}
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 
-NEWER_FIELDS: dict[str, list[Command]] = {
-    "the `revision` of a publication against a write at the same moment": [Guarded(None, (), (), "revision")],
-    "the `--differences` of a [webhook](webhooks.md#contents). An older leader sends them to all": [
-        AddTarget(Target("a", "", "standard", ""), gets_differences=True)
-    ],
-    "a new signing secret of a webhook": [ChangeTarget(Target("a", "", "standard", ""), replaces_secret=True)],
-}
+NEWER_FIELDS: dict[str, list[Command]] = {}
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""
 
 

@@ -40,7 +40,7 @@ def write(port: int, command: str) -> None:
         client.roles.limit("office", "10.1.0.0/16")
         client.access.enforce("vault")
         client.config.set("sale", "on", at=next_week)
-        client.gray.start("routes", "first", percent=5)
+        client.gray.start("routes", "first", percent=5, force=True)
 
         content_0_4.write(port, command)
 
@@ -49,7 +49,7 @@ def write(port: int, command: str) -> None:
         client.changes.undo(client.config.set("routes", build_routes(35)).id)
         client.config.set("sale", "off", at=next_week + timedelta(hours=2))
         # Later versions apply the following commands differently, but must replay them as they were.
-        client.gray.start("routes", "second", percent=50)
+        client.gray.start("routes", "second", percent=50, force=True)
         client.values.set("dsn", "horse-battery-7", secret=True)
         client.values.remove("dsn")
         client.values.set("dsn", "plain")

@@ -147,9 +147,7 @@ class NodeProcess:
             self.port = printed_port(self.lines)
 
     def _build_environment(self) -> dict[str, str]:
-        """Earlier releases do not know the value `none`, and check nothing by default."""
-        is_current = sys.executable in (self._command or [self._interpreter])
-        return (NO_HEALTH_CHECKS if is_current and not self.has_default_checks else {}) | self.environment
+        return ({} if self.has_default_checks else NO_HEALTH_CHECKS) | self.environment
 
     def use(self, interpreter: str, program: str = "", *, may_fork: bool = True) -> None:
         """Use the version installed for this interpreter from the next start on, perhaps through a program."""

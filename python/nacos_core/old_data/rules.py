@@ -1,4 +1,4 @@
-"""The rules of the log that have changed up to 0.7.0. Under ``OLDEST_VERSION`` and later, all of these hold."""
+"""The rules of the log that have changed up to 0.8.0. Under ``OLDEST_VERSION`` and later, all of these hold."""
 
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
@@ -44,6 +44,10 @@ class Rules(NamedTuple):
     """Reasons have codes. Before, they have only the English text."""
     names_changes: bool
     """A refusal names a rollout by its change."""
+    keeps_former_passwords: bool
+    """All former passwords of the administrator are kept, and a command's change of it is final."""
+    has_ids_in_messages: bool
+    """The messages in the history name a request or a rollout by the id of its change."""
 
 
 @cache
@@ -66,6 +70,8 @@ def rules_at(used: int) -> Rules:
         keeps_former_secrets=used >= 6,
         stores_reason_codes=used >= 6,
         names_changes=used >= 6,
+        keeps_former_passwords=used >= 8,
+        has_ids_in_messages=used >= 8,
     )
 
 

@@ -3,7 +3,7 @@
 import sys
 
 from compatibility.process import test_rolling_upgrade
-from compatibility.process.test_finish_upgrade import ALARMS, upgrade
+from compatibility.process.test_finish_upgrade import ALARMS, upgrade, wait_compared
 from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, restart
 from nacos_core.domain.releases import OLDEST_VERSION, RELEASES
 from support.cluster_process import read, wait_for_log, wait_published, wait_ready, wait_until
@@ -94,3 +94,19 @@ def test_member_cuts_no_old_one_off_from_a_leader_that_accepts_both(cluster_of):
     restart(old, sys.executable)
     wait_ready(new, WITHIN_S)
     write_everywhere("upgraded", new, middle, old)
+
+
+def test_first_new_member_finishes_the_upgrade_to_the_last_release(cluster_of):
+    cluster = cluster_of()
+    first, *others = start_too_old(cluster)
+    for node in cluster.nodes:
+        restart(node, RELEASED)
+    cluster.leader()
+    assert upgrade(first)["oldestRelease"] == RELEASES[OLDEST_VERSION - 1]
+    restart(first, sys.executable)
+    write_everywhere("mixed", first, *others)
+    assert {upgrade(node)["oldestRelease"] for node in cluster.nodes} == {RELEASES[OLDEST_VERSION]}
+    restart(first, RELEASED)
+    write_everywhere("back", first, *others)
+    wait_compared(cluster.nodes)
+    assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []

@@ -22,7 +22,7 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.replication.versions import VERSION, VersionState
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6, content_0_7
+from released import content, content_0_2, content_0_3, content_0_4, content_0_5, content_0_6, content_0_7, content_0_8
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.cluster_process import free_ports
 
@@ -36,7 +36,8 @@ READERS = {
     "0.7.0": content_0_7.read,
     "0.7.0/new": content_0_7.read_new,
     "0.7.0/unfinished": content_0_7.read_unfinished,
-}
+    "0.8.0": content_0_8.read,
+} | {f"0.8.0/{sample}": reader for sample, reader in content_0_8.SAMPLES.items()}
 RECORDINGS = [
     (release, name)
     for release in READERS
@@ -95,7 +96,7 @@ async def test_folders_and_backups_of_a_release_open_whole(
             restore(BackupContent(file, keyring and keyring.keys).snapshot, data, os.urandom, keyring=keyring)
     else:
         content.unpack(folder / name, tmp_path)
-    settings = Settings(port=0, data=data, auth=release != "0.7.0/new", data_key_file=key_file)
+    settings = Settings(port=0, data=data, auth=not release.endswith("/new"), data_key_file=key_file)
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
         assert node.state_machine[VersionState].used == OLDEST_VERSION
         found = await trio.to_thread.run_sync(READERS[release], node.http_port)
@@ -114,7 +115,7 @@ async def test_folder_of_a_release_is_upgraded_and_reaches_a_new_member(
     data = content.unpack(FOLDER / release / "plain.tar.xz", tmp_path)
 
     def run(port: int, **options: Any) -> AbstractAsyncContextManager[Node]:
-        settings = Settings(port=port, advertise=f"127.0.0.1:{port}", auth=release != "0.7.0/new", **options)
+        settings = Settings(port=port, advertise=f"127.0.0.1:{port}", auth=not release.endswith("/new"), **options)
         return run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms))
 
     async with run(old_port, data=data) as node:
@@ -125,7 +126,7 @@ async def test_folder_of_a_release_is_upgraded_and_reaches_a_new_member(
     assert content.differences(recorded, found) == []
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.7.0", "0.8.0"])
 async def test_released_folder_with_authentication_does_not_open_without_it(release: str, tmp_path: Path) -> None:
     settings = Settings(port=0, data=content.unpack(FOLDER / release / "plain.tar.xz", tmp_path))
     with pytest.raises(nacos_core.StartError, match="has run with authentication"):

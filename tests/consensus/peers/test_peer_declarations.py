@@ -53,7 +53,7 @@ def test_member_below_the_required_version_is_refused() -> None:
     accepting = side("b", version_min=VERSION)
     accepting.feed(HELLO)
     accepting.feed(PROOF)
-    assert accepting.refusal.startswith("h:1 has a version before 0.7.0")
+    assert accepting.refusal.startswith("h:1 has a version before 0.8.0")
     assert accepting.refusal.endswith("stop all members, and start them with the new version")
 
 

@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.domain.releases import SUCCESSION_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.changes.review.commands.shared import REQUESTS
@@ -49,7 +48,6 @@ class DisownRequests(Command, frozen=True, tag="user.disown"):
     """Give a removed user a name in all requests that no user can have."""
 
     need = "nothing"
-    min_version = SUCCESSION_VERSION
 
     user: str
 

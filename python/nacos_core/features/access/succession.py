@@ -11,7 +11,6 @@ from nacos_core.features.ai import ownership
 from nacos_core.features.changes.review.commands.protections import Permit
 from nacos_core.features.changes.review.state import Reviews
 from nacos_core.replication.commands import Command
-from nacos_core.replication.versions import MembersTooOld
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Proposer
@@ -34,8 +33,7 @@ async def end_authorship(state: StateMachine, proposer: Proposer, user: str) -> 
     """Take the name of a removed user out of the requests for review."""
     requests = state[Reviews]
     if any(user in (each.author, each.reviewer) or any(it.resource_kind for it in each.edits) for each in requests):
-        with suppress(MembersTooOld):  # a revocation must not wait for an upgrade
-            await proposer.apply(DisownRequests(user))
+        await proposer.apply(DisownRequests(user))
 
 
 async def adopt(state: StateMachine, proposer: Proposer, needs_login: Callable[[str], bool]) -> None:

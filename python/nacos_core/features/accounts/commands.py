@@ -4,13 +4,12 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.domain.releases import RETIRED_VERSION
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.overlaps import format_utc, name_key
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
+from nacos_core.old_data.rules import rules_of
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of, md5
-from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -128,12 +127,12 @@ class SetAdministratorPassword(_OfUser, frozen=True, tag="administrator.password
     replaced: str
     """Refuse the command unless the present password has this fingerprint."""
     spare_key: bytes
-    """Empty, and without effect. It keeps its place, because 0.7.0 writes and expects it."""
+    """Empty, and without effect. It keeps its place, because the fields of a command are positional."""
     is_final: bool = False
     """A person has ordered the change, so no setting of a member may undo it."""
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
-        is_new = state[VersionState].used >= RETIRED_VERSION
+        is_new = rules_of(state).keeps_former_passwords
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, is_final=self.is_final and is_new, keeps_all=is_new
         )
@@ -151,7 +150,7 @@ class RotatePassword(_OfUser, frozen=True, tag="user.rotate"):
     until_ms: int
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
-        keeps_all = state[VersionState].used >= RETIRED_VERSION
+        keeps_all = rules_of(state).keeps_former_passwords
         state[Accounts].replace_password(
             self.user, self.password_hash, self.replaced, self.until_ms, keeps_all=keeps_all
         )

@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.domain.releases import EXPOSURE_VERSION
 from nacos_core.features.accounts.commands import RotateSigningKey, SetAdministrator
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
@@ -14,11 +13,7 @@ if TYPE_CHECKING:
 class PrepareAdministrator(SetAdministrator, frozen=True, tag="administrator.prepare"):
     """Create the administrator on a node without authentication. Any other administrator shows a run with it."""
 
-    min_version = EXPOSURE_VERSION
     shown_tag = "administrator.set"
-
-    def for_older_members(self) -> SetAdministrator:
-        return SetAdministrator(self.user, self.password_hash, self.token_key, self.only_if_none)
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         super().apply(state, index, now_ms)
@@ -30,7 +25,6 @@ class NoteRun(Command, frozen=True, tag="authentication.note"):
     """Record that a member serves the data with authentication, or without it."""
 
     need = "nothing"
-    min_version = EXPOSURE_VERSION
 
     has_authentication: bool
 
@@ -48,7 +42,6 @@ class NoteRun(Command, frozen=True, tag="authentication.note"):
 class ReplaceExposedKey(RotateSigningKey, frozen=True, tag="signing-key.replace"):
     """Rotate the signing key if anybody could read it in a backup. The outcome tells whether it was rotated."""
 
-    min_version = EXPOSURE_VERSION
     shown_tag = "signing-key.rotate"
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:

@@ -10,7 +10,7 @@ from nacos_core.system.clock import timestamp
 
 LAPSED_KEYS_COUNT_MAX: Final = 1000
 FORMER_PASSWORDS_COUNT_MAX: Final = 8
-"""Before ``RETIRED_VERSION``. Later versions keep all."""
+"""Before 0.8.0. Later versions keep all."""
 SIGNING_MARGIN_MS: Final = 10_000
 """Members sign with the old key until they have applied the rotation."""
 

@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import DIFFERENCES_VERSION, NEW_SECRET_VERSION
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
@@ -28,9 +27,6 @@ class _OfTarget(_OfWebhooks, frozen=True):
     target: Target
     groups: tuple[str, ...] = ()
     gets_differences: bool = False
-
-    def needed_version(self) -> int:
-        return DIFFERENCES_VERSION if self.gets_differences else 0
 
     def describe(self) -> tuple[str, str]:
         target = self.target
@@ -64,9 +60,6 @@ class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
     need = "reserve"
 
     replaces_secret: bool = False
-
-    def needed_version(self) -> int:
-        return NEW_SECRET_VERSION if self.replaces_secret else super().needed_version()
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         old = state[Webhooks].targets.get(self.target.name)

@@ -37,7 +37,7 @@ from support.wire.client import call_http
 
 NEWEST = ProlongLocks(1)
 KEY = ("public", "G", "a")
-RELEASED = Path(content.__file__).parent / "0.7.0" / "new"
+RELEASED = Path(content.__file__).parent / "0.8.0" / "new"
 
 
 @pytest.fixture
@@ -219,7 +219,7 @@ def test_commands_show_and_finish_the_upgrade(old_folder: Path, capsys: pytest.C
         for shown in (run(cluster, "list"), run(doctor)):
             assert "is not finished" in shown
             assert "nacos-core cluster finish-upgrade" in shown
-        assert json.loads(run(cluster, "list", "--json"))["upgrade"]["oldestRelease"] == "0.7.0"
+        assert json.loads(run(cluster, "list", "--json"))["upgrade"]["oldestRelease"] == "0.8.0"
         for _ in range(2):
             assert "going back to an earlier version is not possible" in run(cluster, "finish-upgrade")
         assert "upgrade" not in run(cluster, "list") + run(doctor)

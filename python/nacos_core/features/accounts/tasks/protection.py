@@ -9,12 +9,10 @@ import trio
 
 from nacos_core import limits
 from nacos_core.consensus.membership.topics import json_topic_without_question
-from nacos_core.domain.releases import EXPOSURE_VERSION
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.features.accounts.exposure import NoteRun, ReplaceExposedKey
 from nacos_core.features.accounts.overlaps import SIGNING_MARGIN_MS
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
 from nacos_core.system.storage import PROTECTION_FILE
 from nacos_core.system.troubles import Trouble
@@ -108,11 +106,7 @@ class Protection:
 
     async def _record(self) -> None:
         host, accounts = self._host, self._accounts
-        if (
-            accounts.administrator is None
-            or self._is_refusing
-            or host.context.state[VersionState].used < EXPOSURE_VERSION
-        ):
+        if accounts.administrator is None or self._is_refusing:
             return
         with suppress(NacosCoreError):  # the next turn tries again
             if accounts.is_only_prepared if self._auth else not accounts.is_key_exposed:

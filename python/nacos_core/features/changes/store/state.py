@@ -8,7 +8,6 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import ONE_ID_VERSION
 from nacos_core.features.changes.store.reasons import StoredReason
 from nacos_core.features.changes.store.records import ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.old_data import limited_records
@@ -107,7 +106,7 @@ class ChangeStore:
 
     def name_in_messages(self, name: str) -> str:
         """Return the id of a change for a message in the history; empty while such messages have older numbers."""
-        return self.find_id(name) if self._versions.used >= ONE_ID_VERSION else ""
+        return self.find_id(name) if rules_at(self._versions.used).has_ids_in_messages else ""
 
     def find_latest(self) -> tuple[str, State] | None:
         """Return id and state of the change to which the entry that has just ended belongs; None if it has none."""

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Final
 from nacos_core._core import HttpRequest
 from nacos_core.common.objections import is_confirmed
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
-from nacos_core.domain.releases import REVISIONS_VERSION
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.changes.review.bases import Base, check_rollouts, list_bases
 from nacos_core.features.changes.review.commands.guarded import Guarded
@@ -16,7 +15,6 @@ from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.gray_commands import PromoteGray
-from nacos_core.replication.versions import VersionState
 from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
@@ -73,8 +71,7 @@ class BaseGuard:
         """Return the parameter of a publication. Its handler cannot see the writes on their way to the log."""
         if not (isinstance(write.request, HttpRequest) and isinstance(write.command.unwrap(), PublishConfig)):
             return ""
-        is_known = self._state[VersionState].used >= REVISIONS_VERSION
-        return write.request.parameters.get("revision", "") if is_known else ""
+        return write.request.parameters.get("revision", "")
 
     async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
         """See ``Step.check_all``."""

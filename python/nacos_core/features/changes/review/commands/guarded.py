@@ -3,7 +3,6 @@
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.common.names import Key
-from nacos_core.domain.releases import REVISIONS_VERSION
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.review.bases import Base, check_computed
 from nacos_core.features.changes.review.commands.protections import Permit
@@ -29,9 +28,6 @@ class Guarded(Command, frozen=True, tag="change.guarded"):
     """The formal contents that must still be there. The MD5 of a publication also suits a removed one."""
     revision: str = ""
     """The revision that the first computed configuration must still have. An MD5 says nothing of its attributes."""
-
-    def needed_version(self) -> int:
-        return REVISIONS_VERSION if self.revision else 0
 
     def parts(self, state: StateMachine) -> Parts:
         return (self._decode(state),)

@@ -10,7 +10,7 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.domain.releases import OLDEST_VERSION, RELEASES, explain_too_old_to_share
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.changes.store.reach import Reach
-from nacos_core.features.cluster.replicas.commands import FinishUpgrade
+from nacos_core.features.cluster.replicas.commands import GAPS_VERSION, FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
@@ -159,7 +159,7 @@ class Versions:
                 raise versions.MembersTooOld(explain_too_old_to_share(", ".join(older)))
         if self._machine[Reach].is_lasting:  # the command would blame the upgrade for expired records
             return versions.encode_mark(self._first_version)
-        return versions.encode_mark(self._first_version, commands.encode(FinishUpgrade(self._first_version)))
+        return versions.encode_mark(self._first_version, commands.encode(FinishUpgrade(GAPS_VERSION)))
 
     def _members(self) -> tuple[Member, ...]:
         configuration = self._replica.machine.state.configuration
