@@ -5,27 +5,40 @@ from enum import Enum
 from typing import ClassVar, Self
 
 from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
-from nacos_core.common.wording import PYTHON, Message, Parts
+from nacos_core.common.wording import HTTP, PYTHON, Message, Parts, Reader
 
 
-class NacosCoreError(Exception):
-    """Base class of all errors that this package raises deliberately."""
+class WordedError(Exception):
+    """An error whose message may have a code, and name parameters and actions as data (``common/wording.py``)."""
 
-    wire_kind: ClassVar[str] = ""
-    """Its name for our own client, where the codes of Nacos do not tell it from other errors."""
     diagnostic: Diagnostic | None = None
-    """Its code, and the parameters and actions that it names; None if it has only a text."""
+    """Its message as data; None if it has only a text."""
+    _reader: ClassVar[Reader] = HTTP
+    """The one for whom its text is spelled. A node stores and sends the texts of its refusals."""
 
     def __init__(self, message: Message = "", /, *details: object, **named: object) -> None:
-        """Take a text, a template string or a diagnostic. The text of the error is the one for a Python caller."""
         if not isinstance(message, str):
             self.diagnostic = to_diagnostic(message, "error")
-        super().__init__(*([PYTHON.render(message), *details] if message else ()), **named)
+        super().__init__(*([self._reader.render(message), *details] if message else ()), **named)
 
     @property
     def parts(self) -> Parts:
         """Its message, for other readers and for longer messages."""
         return self.diagnostic.parts if self.diagnostic else (str(self),)
+
+
+def for_python[Error: WordedError](error: Error) -> Error:
+    """Spell the text of an error for the Python program that gets it, and return it."""
+    if error.diagnostic:
+        error.args = (PYTHON.render(error.diagnostic),)
+    return error
+
+
+class NacosCoreError(WordedError):
+    """Base class of all errors that this package raises deliberately."""
+
+    wire_kind: ClassVar[str] = ""
+    """Its name for our own client, where the codes of Nacos do not tell it from other errors."""
 
     def __reduce__(self) -> tuple[Callable[..., Self], tuple[object, ...], dict[str, object]]:
         """Let an error cross processes, although most constructors take other arguments than ``args``."""
@@ -40,6 +53,8 @@ def _restore[Error: BaseException](kind: type[Error], arguments: tuple[object, .
 
 class ClientError(NacosCoreError):
     """Base class of the errors of a client's requests."""
+
+    _reader = PYTHON
 
 
 class ServerRefused(ClientError):
@@ -58,10 +73,13 @@ class ServerRefused(ClientError):
 class SettingsError(NacosCoreError):
     """A setting is unknown, invalid, or in conflict with another one. The message names it."""
 
+    _reader = PYTHON
+
 
 class StartError(NacosCoreError):
     """The node cannot start. An address may be in use, or a file in the data folder unusable."""
 
+    _reader = PYTHON
     is_port_in_use = False
 
 
@@ -124,7 +142,7 @@ class ConfigRefused(InvalidParameter):
     """A content, or a change of it, is refused before anything is written."""
 
 
-class Coded(Exception):
+class Coded(WordedError):
     """An error for which the protocol has a result code of its own. Features derive such errors from it."""
 
     status: int
@@ -232,7 +250,7 @@ class QuotaLevel(Enum):
 class OverQuota(CommandRefused):
     """A write would exceed a quota for the number or the size of configurations. The message names limit and value."""
 
-    def __init__(self, level: QuotaLevel, text: str) -> None:
+    def __init__(self, level: QuotaLevel, text: Message) -> None:
         super().__init__(text)
         self.level = level
 
@@ -244,7 +262,7 @@ class AlreadyExists(CommandRefused, ServerRefused):
         super().__init__(message, code)
 
 
-def read_refusal(kind: str, text: str) -> CommandRefused:
+def read_refusal(kind: str, text: Message) -> CommandRefused:
     """Return the error for a refusal in its stored form."""
     match kind.partition("."):
         case "cas", _, _:

@@ -150,7 +150,7 @@ def test_apply_beyond_the_namespace_of_the_context_asks(prod):
     for namespace in ("dev", "shop"):
         Path(f"git/namespaces/{namespace}/configs").mkdir(parents=True)
         Path(f"git/namespaces/{namespace}/configs/b").write_text("1")
-    assert "changes shop, because a context" in type_in("config apply git --context dev", "n\n").err
+    assert "changes shop, because the default namespace" in type_in("config apply git --context dev", "n\n").err
     assert type_in("config apply git --context dev -n dev").code == 0
     assert prod.config.get("b", namespace="shop") is None
     assert type_in("config apply git --context dev", piped=SCRIPT).code == 1

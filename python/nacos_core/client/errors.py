@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.client.spelling import option
 from nacos_core.common.objections import OBJECTED, Objection, explain_objections
 from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown
 from nacos_core.errors import ClientError as ClientError
@@ -65,7 +64,7 @@ class Objected(ServerRefused):
     """A write looks like a mistake, so nothing was written. ``force`` confirms its ``objections``."""
 
     def __init__(self, objections: Sequence[Objection]) -> None:
-        super().__init__(explain_objections(objections, option("--force", "force=True")), OBJECTED)
+        super().__init__(explain_objections(objections), OBJECTED)
         self.objections = tuple(objections)
 
 

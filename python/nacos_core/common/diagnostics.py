@@ -44,8 +44,9 @@ class Diagnostic(msgspec.Struct, frozen=True, rename="camel"):
         **fields: Any,
     ) -> Self:
         """Build one from messages, which may name parameters and actions. ``fields`` are its further fields."""
-        built = cls(code, HTTP.render(text), HTTP.render(remedy), item, arguments or {}, **fields)
-        return replace(built, text_parts=_keep_data(text), remedy_parts=_keep_data(remedy))
+        fields |= {"text": HTTP.render(text), "text_parts": _keep_data(text)}
+        fields |= {"remedy": HTTP.render(remedy), "remedy_parts": _keep_data(remedy)}
+        return cls(code=code, item=item, arguments=arguments or {}, **fields)
 
     @property
     def parts(self) -> Parts:
@@ -69,8 +70,15 @@ def _keep_data(message: Message) -> Parts:
 
 
 def to_diagnostic(message: Message, severity: Severity = "warning") -> Diagnostic:
-    """Return a diagnostic as it is, and any other message as one without a code of its own."""
-    return message if isinstance(message, Diagnostic) else Diagnostic.of("other", message, severity=severity)
+    """Return the diagnostic that a message is or has. Any other message gets one without a code of its own."""
+    own = getattr(message, "diagnostic", message)
+    return own if isinstance(own, Diagnostic) else Diagnostic.of("other", message, severity=severity)
+
+
+def pair_warnings(warnings: list[str], diagnostics: list[Diagnostic]) -> None:
+    """Fill the one of two lists of an answer that is empty. A node of 0.8.0 sends only the texts."""
+    warnings[:] = map(str, diagnostics) if diagnostics else warnings
+    diagnostics[:] = diagnostics or map(to_diagnostic, warnings)
 
 
 def refusal(code: str, text: Message, /, **arguments: str | int) -> Diagnostic:

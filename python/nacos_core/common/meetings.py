@@ -6,7 +6,8 @@ This is not among the results, because every client imports it with ``Change``.
 from collections.abc import Iterable
 from typing import Final, Literal
 
-import msgspec
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.common.wording import Action, Message, spell_command
 
 type Fate = Literal[
     "aborts",
@@ -30,7 +31,7 @@ type Fate = Literal[
 _HARMLESS: Final = ("finishes", "follows", "builds-on")
 
 
-class Meeting(msgspec.Struct, frozen=True, rename="camel"):
+class Meeting(Diagnostic, frozen=True, kw_only=True):
     """An open change or a gray release that a write meets. ``effect`` says what happens to it:
 
     - ``aborts``: it ends, and its clients get the formal version.
@@ -53,14 +54,20 @@ class Meeting(msgspec.Struct, frozen=True, rename="camel"):
 
     id: str
     """The id of the change, or `gray:NAME`."""
-    item: str
-    """`NAMESPACE/GROUP/DATA_ID`, or `NAMESPACE/NAME` for a value."""
     effect: Fate
-    text: str
-    """A sentence for people, with the command."""
+    code: str = "meeting"
     command: str = ""
     """The command that the writer probably wants next."""
     is_rollout: bool = False
+
+    @classmethod
+    def build(
+        cls, id: str, item: str, effect: Fate, text: Message, next: Action | None = None, *, is_rollout: bool = False
+    ) -> Meeting:
+        """Return a meeting. ``next`` is its command."""
+        fields = {"id": id, "effect": effect, "command": spell_command(next) if next else "", "is_rollout": is_rollout}
+        severity = "note" if effect in _HARMLESS else "warning"
+        return cls.of("meeting", text, "", item, {"id": id, "effect": effect}, severity=severity, **fields)
 
     @property
     def is_harmless(self) -> bool:
@@ -68,6 +75,11 @@ class Meeting(msgspec.Struct, frozen=True, rename="camel"):
         return self.effect in _HARMLESS
 
 
+def list_conflicts(meetings: Iterable[Meeting]) -> list[Diagnostic]:
+    """Return the meetings that are not harmless. They are also warnings."""
+    return [each for each in meetings if not each.is_harmless]
+
+
 def list_warnings(meetings: Iterable[Meeting]) -> list[str]:
-    """Return the texts of the meetings that are not harmless."""
-    return [each.text for each in meetings if not each.is_harmless]
+    """Return their texts."""
+    return list(map(str, list_conflicts(meetings)))

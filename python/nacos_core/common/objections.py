@@ -3,10 +3,11 @@
 This is not among the results, because every client imports it with its errors.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final, Literal
 
-from nacos_core.common.diagnostics import Diagnostic, Severity
+from nacos_core.common.diagnostics import Diagnostic, Severity, refusal
+from nacos_core.common.wording import Message, Parameter, join
 
 type ObjectionCode = Literal[
     "invalid-syntax",
@@ -66,14 +67,20 @@ def is_confirmed(code: str, confirmed: Collection[str]) -> bool:
     return code in confirmed or ALL in confirmed
 
 
-def list_lines(objections: Sequence[Objection]) -> list[str]:
+def list_lines(objections: Sequence[Objection]) -> list[Message]:
     """Return a line for each of the first objections, and the number of the others."""
-    lines, rest_count = list(map(str, objections[:_NAMED_COUNT_MAX])), len(objections) - _NAMED_COUNT_MAX
+    lines, rest_count = list[Message](objections[:_NAMED_COUNT_MAX]), len(objections) - _NAMED_COUNT_MAX
     return [*lines, f"there are {rest_count} more objections"] if rest_count > 0 else lines
 
 
-def explain_objections(objections: Sequence[Objection], confirmation: str) -> str:
-    """Return the text of the error. ``confirmation`` is how its reader confirms a write."""
-    return (
-        f"{'; '.join(list_lines(objections))}. Nothing was written. If it is no mistake, repeat it with {confirmation}"
-    )
+def name_confirmation(codes: Iterable[str]) -> Parameter:
+    """Return the parameter that confirms exactly these codes."""
+    named = tuple(sorted(set(codes)))
+    return Parameter("force", named, query=f"force={','.join(named)}")
+
+
+def explain_objections(objections: Sequence[Objection], confirmed: Iterable[str] = ()) -> Diagnostic:
+    """Return the message of the error. A repeated write must also name the codes that it has ``confirmed`` so far."""
+    force = name_confirmation((*confirmed, *(each.code for each in objections)))
+    text = t"{join('; ', list_lines(objections))}. Nothing was written. If it is no mistake, repeat it with {force}"
+    return refusal("objected", text)

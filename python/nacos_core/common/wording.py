@@ -95,7 +95,7 @@ def _walk(message: object) -> Iterator[Part]:
         yield str(message)
 
 
-def join(separator: str, messages: Iterable[Message]) -> Parts:
+def join(separator: Part, messages: Iterable[Message]) -> Parts:
     """Return one message of several, as ``str.join`` does."""
     return to_parts(tuple(part for each in messages for part in (separator, *to_parts(each)))[1:])
 
@@ -167,6 +167,7 @@ METHODS: Final = {
     "config apply": "config.apply",
     "config delivery": "config.delivery",
     "config export": "config.export_folder",
+    "config get": "config.stored",
     "config gray list": "gray.list",
     "config gray start": "gray.start",
     "config gray stop": "gray.stop",
@@ -196,6 +197,8 @@ METHODS: Final = {
     "value share": "values.share",
 }
 """The method of the Python client for each command. Any other action is one for a shell, such as a login."""
+_NO_ARGUMENTS: Final = ("namespace", "template")
+"""A client has one namespace, and its method for stored contents always returns the template."""
 
 
 class _PythonReader(Reader):
@@ -206,7 +209,7 @@ class _PythonReader(Reader):
     def spell_action(self, action: Action) -> str:
         if action.command not in METHODS:
             return super().spell_action(action)
-        named = [each for each in action.parameters if each.name != "namespace"]  # that is the client's own
+        named = [each for each in action.parameters if each.name not in _NO_ARGUMENTS]
         given = [*map(_spell_literal, action.arguments), *["..."] * bool(action.rest)]
         given += (f"{each.name}=..." if each.value is msgspec.UNSET else self.spell_parameter(each) for each in named)
         return f"{METHODS[action.command]}({', '.join(given)})"

@@ -3,9 +3,9 @@
 import re
 from typing import Final
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.common.optional_core import find_key_error
-from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
 
 NAMESPACE_NAME_CHARACTERS_MAX: Final = 256
@@ -39,7 +39,7 @@ _is_name = re.compile(r"[^@#$%^&*]+").fullmatch
 def exists(namespace: str) -> NamespaceExists:
     """Build the error for an id that is taken."""
     default = "is default namespace id and " if namespace == DEFAULT_NAMESPACE else ""
-    return with_reason(NamespaceExists(f"namespaceId [{namespace}] {default}already exist."), "name-taken")
+    return NamespaceExists(refusal("name-taken", f"namespaceId [{namespace}] {default}already exist."))
 
 
 def absent(namespace: str) -> NamespaceAbsent:
@@ -62,15 +62,11 @@ def check_id(namespace: str) -> None:
     from nacos_core._core import NAMESPACE_CHARACTERS_MAX  # only the core finds errors
 
     if find_key_error(namespace[:NAMESPACE_CHARACTERS_MAX], "", ""):
-        raise with_reason(
-            NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern"),
-            "id-unfit",
-            count=NAMESPACE_CHARACTERS_MAX,
+        raise NamespaceRefused(
+            refusal("id-unfit", f"namespaceId [{namespace}] mismatch the pattern", count=NAMESPACE_CHARACTERS_MAX)
         )
-    raise with_reason(
-        NamespaceRefused(f"too long namespaceId, over {NAMESPACE_CHARACTERS_MAX}"),
-        "id-unfit",
-        count=NAMESPACE_CHARACTERS_MAX,
+    raise NamespaceRefused(
+        refusal("id-unfit", f"too long namespaceId, over {NAMESPACE_CHARACTERS_MAX}", count=NAMESPACE_CHARACTERS_MAX)
     )
 
 
@@ -79,22 +75,26 @@ def check_texts(name: str, description: str | None) -> None:
     if not _is_name(name):
         raise NamespaceRefused(f"namespaceName [{name}] contains illegal char")
     if len(name) > NAMESPACE_NAME_CHARACTERS_MAX:
-        raise with_reason(
-            NamespaceRefused(f"too long namespaceName, over {NAMESPACE_NAME_CHARACTERS_MAX}"),
-            "too-long",
-            count=NAMESPACE_NAME_CHARACTERS_MAX,
+        raise NamespaceRefused(
+            refusal(
+                "too-long",
+                f"too long namespaceName, over {NAMESPACE_NAME_CHARACTERS_MAX}",
+                count=NAMESPACE_NAME_CHARACTERS_MAX,
+            )
         )
     if description is not None and len(description) > NAMESPACE_DESCRIPTION_CHARACTERS_MAX:
-        raise with_reason(
-            NamespaceRefused(f"too long namespaceDesc, over {NAMESPACE_DESCRIPTION_CHARACTERS_MAX}"),
-            "too-long",
-            count=NAMESPACE_DESCRIPTION_CHARACTERS_MAX,
+        raise NamespaceRefused(
+            refusal(
+                "too-long",
+                f"too long namespaceDesc, over {NAMESPACE_DESCRIPTION_CHARACTERS_MAX}",
+                count=NAMESPACE_DESCRIPTION_CHARACTERS_MAX,
+            )
         )
 
 
 def check_not_default(namespace: str) -> None:
     """Raise ``NamespaceRefused`` for the default namespace, which cannot be changed."""
     if namespace == DEFAULT_NAMESPACE:
-        raise with_reason(
-            NamespaceRefused(f"namespaceId [{namespace}] is default namespace id and can not be changed."), "name-taken"
+        raise NamespaceRefused(
+            refusal("name-taken", f"namespaceId [{namespace}] is default namespace id and can not be changed.")
         )

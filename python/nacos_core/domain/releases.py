@@ -24,3 +24,5 @@ def explain_too_old_to_share(members: str) -> str:
 
 
 # 0.9.0
+REFUSALS_HAVE_DIAGNOSTICS: Final = 9
+"""Snapshots: the stored result of a refused command has its diagnostic as a third field."""

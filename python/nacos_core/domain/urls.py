@@ -4,7 +4,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.errors import InvalidParameter
 
 URL_CHARACTERS_MAX: Final = 2048
@@ -20,9 +20,8 @@ def check_url(url: str) -> None:
     except ValueError:
         is_valid = False
     if not is_valid or not re.fullmatch(r"[!-\[\]-~]+", url):
-        raise with_reason(
-            InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces"),
-            "url-unfit",
+        raise InvalidParameter(
+            refusal("url-unfit", "the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces")
         )
 
 

@@ -11,6 +11,9 @@ from typing import Any, ClassVar, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.common.wording import HTTP, Message
+from nacos_core.domain.releases import REFUSALS_HAVE_DIAGNOSTICS
 from nacos_core.errors import CommandRefused, OutcomeUnknown, read_refusal
 from nacos_core.replication import footprint
 
@@ -18,14 +21,22 @@ _FAILED: Final = "failed"
 
 
 class Problem(msgspec.Struct, frozen=True):
-    """An outcome other than success. It is stored and sent as the list of its two fields."""
+    """An outcome other than success. It is stored and sent as the list of its fields."""
 
     kind: str
     text: str = ""
 
 
-class Refusal(Problem, frozen=True):
+class Refusal(Problem, frozen=True, kw_only=True):
     """The command was refused on purpose, and has changed nothing. Its kind selects the error that callers get."""
+
+    diagnostic: Diagnostic | None = None
+
+    @classmethod
+    def of(cls, message: Message) -> Refusal:
+        """Return the refusal for which callers get a plain ``CommandRefused``."""
+        error = message if isinstance(message, CommandRefused) else CommandRefused(message)
+        return cls("refused", HTTP.render(error), diagnostic=error.diagnostic)
 
 
 class Failure(Problem, frozen=True):
@@ -221,9 +232,18 @@ def from_core(outcome: StoredOutcome) -> RawOutcome:
     return Refusal(*outcome) if isinstance(outcome, list) else outcome
 
 
+def store_problem(problem: Problem, used_version: int) -> StoredOutcome:
+    """Return the stored form of an outcome other than success."""
+    if isinstance(problem, Refusal) and problem.diagnostic and used_version >= REFUSALS_HAVE_DIAGNOSTICS:
+        return [problem.kind, problem.text, msgspec.json.encode(problem.diagnostic).decode()]
+    return [problem.kind, problem.text]
+
+
 def read_outcome(stored: StoredOutcome) -> Outcome:
     """Convert a stored outcome for the callers of a command."""
     if not isinstance(stored, list):
         return stored
-    kind, text = stored
-    return OutcomeUnknown(f"outcome unknown: {text}") if kind == _FAILED else read_refusal(kind, text)
+    kind, text, *more = stored
+    if kind == _FAILED:
+        return OutcomeUnknown(f"outcome unknown: {text}")
+    return read_refusal(kind, msgspec.json.decode(more[0], type=Diagnostic) if more else text)

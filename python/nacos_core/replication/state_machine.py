@@ -20,7 +20,7 @@ from nacos_core._core import EntryRun, Hub
 from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
-from nacos_core.replication.commands import Command, Failure, Problem, RawOutcome, Refusal, StoredOutcome
+from nacos_core.replication.commands import Command, Failure, Problem, RawOutcome, Refusal, StoredOutcome, store_problem
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
@@ -136,7 +136,9 @@ class StateMachine:
                 if len(outcomes) == len(batch):
                     break
             outcome = self._apply_entry(*batch[len(outcomes)])
-            outcomes.append([outcome.kind, outcome.text] if isinstance(outcome, Problem) else outcome)
+            outcomes.append(
+                store_problem(outcome, self[VersionState].used) if isinstance(outcome, Problem) else outcome
+            )
         return outcomes
 
     def apply_command(self, command: Command, index: int, stamped_ms: int) -> RawOutcome:
@@ -144,7 +146,7 @@ class StateMachine:
         try:
             return command.apply(self, index, stamped_ms)
         except CommandRefused as error:
-            return Refusal("refused", str(error))
+            return Refusal.of(error)
         except Exception as error:
             return self.fail(index, error)
 

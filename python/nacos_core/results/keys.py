@@ -216,3 +216,10 @@ class KeysChanged(msgspec.Struct, rename="camel"):
     """The same as ``warnings``, in the same order."""
     objections: list[Objection] = []
     """Of a dry run: those that the write would need to confirm."""
+    diagnostics: list[Diagnostic] = []
+    """The same as ``warnings``, as data."""
+
+    def set_diagnostics(self, diagnostics: list[Diagnostic]) -> None:
+        """Replace its warnings in all three forms."""
+        self.diagnostics, self.warnings = diagnostics, list(map(str, diagnostics))
+        self.coded_warnings = list(map(KeyWarning.of, diagnostics))

@@ -2,6 +2,7 @@
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic, pair_warnings
 from nacos_core.common.meetings import Meeting
 
 
@@ -13,7 +14,13 @@ class Receipt(msgspec.Struct):
     state: str
     """The state of its change, or `unchanged`."""
     warnings: list[str] = []
+    """The texts of ``diagnostics``."""
     cluster: str = ""
     """The id of the cluster, because each one counts its changes from 1."""
     meetings: list[Meeting] = []
     """The open changes that the write has met. Those that are not harmless are also among the warnings."""
+    diagnostics: list[Diagnostic] = []
+    """Its warnings."""
+
+    def __post_init__(self) -> None:
+        pair_warnings(self.warnings, self.diagnostics)

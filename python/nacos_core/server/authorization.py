@@ -8,9 +8,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import ADMINISTRATOR_ROLE, READER_ROLE, Key, namespace_of
 from nacos_core.common.names import REFUSED as REFUSED
-from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Denied
 from nacos_core.server import responses
 from nacos_core.server.access_notes import note_missing_role, note_need
@@ -43,7 +43,7 @@ def check(context: Context, request: Request, action: Action, kind: Kind, key: K
         return
     reason = context.hub.access.decide(request.asker, action, kind, key, context.wall_clock())
     if reason is not None:
-        raise with_reason(Denied(reason), "no-right")
+        raise Denied(refusal("no-right", reason))
 
 
 def may(context: Context, request: Request, action: Action, kind: Kind, key: Key) -> bool:
@@ -95,7 +95,7 @@ def check_administrator(context: Context, request: Request, name: str) -> None:
     """Raise ``Denied`` unless an administrator calls. ``name``: of the endpoint, for the message."""
     if not needs_no_login(context, request) and not is_administrator(context, request):
         note_missing_role(context, request, ADMINISTRATOR_ROLE)
-        raise with_reason(Denied(f"{REFUSED} {name} is for the administrator."), "for-administrator")
+        raise Denied(refusal("for-administrator", f"{REFUSED} {name} is for the administrator."))
 
 
 def check_reader(context: Context, request: Request, name: str) -> None:
@@ -105,14 +105,14 @@ def check_reader(context: Context, request: Request, name: str) -> None:
     if not _roles(context).may_read_all(request.user or ""):
         note_missing_role(context, request, READER_ROLE)
         text = f"{REFUSED} {name} is for the administrator, or needs the role {READER_ROLE}."
-        raise with_reason(Denied(text), "for-readers", role=READER_ROLE)
+        raise Denied(refusal("for-readers", text, role=READER_ROLE))
 
 
 def check_not_read_only(context: Context, request: Request) -> None:
     """Raise ``Denied`` for users who may only read. For changes that need no permission."""
     if request.user is not None and _roles(context).is_read_only(request.user):
         if not needs_no_login(context, request):
-            raise with_reason(Denied(f"{REFUSED} User '{request.user}' may only read."), "no-right")
+            raise Denied(refusal("no-right", f"{REFUSED} User '{request.user}' may only read."))
         note_need(context, request, "a role that may do more than read")
 
 
@@ -120,7 +120,7 @@ def check_writer(context: Context, request: Request) -> None:
     """Raise ``Denied`` for users who may write nowhere. For changes that belong to no namespace."""
     if request.user is not None and not _roles(context).may_write_somewhere(request.user, request.client_ip):
         if not needs_no_login(context, request):
-            raise with_reason(Denied(f"{REFUSED} User '{request.user}' needs the right 'w' somewhere."), "no-right")
+            raise Denied(refusal("no-right", f"{REFUSED} User '{request.user}' needs the right 'w' somewhere."))
         note_need(context, request, "the right 'w' somewhere")
 
 
@@ -134,7 +134,7 @@ def check_namespace(context: Context, request: Request, namespace: str) -> None:
     """Raise ``Denied`` for users without any permission in a namespace."""
     if not may_enter(context, request, namespace):
         sender = "A client without a login" if request.user is None else f"User '{request.user}'"
-        raise with_reason(Denied(f"{REFUSED} {sender} has no right in namespace {namespace}."), "no-right")
+        raise Denied(refusal("no-right", f"{REFUSED} {sender} has no right in namespace {namespace}."))
 
 
 def check_application_in(context: Context, request: Request, namespace: str) -> None:

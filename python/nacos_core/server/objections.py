@@ -1,6 +1,6 @@
 """How a request confirms a doubtful write, and how it is refused until then (docs/reference/objections.md)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from nacos_core._core import GrpcRequest, HttpRequest
@@ -19,8 +19,8 @@ class Doubted(ConfigRefused, Coded):
     status = 400
     code = (OBJECTED, "needs a confirmation")
 
-    def __init__(self, objections: list[Objection]) -> None:
-        super().__init__(explain_objections(objections, "--force (parameter force=true)"))
+    def __init__(self, objections: list[Objection], confirmed: Iterable[str] = ()) -> None:
+        super().__init__(explain_objections(objections, confirmed))
         self.objections = objections
         self.data = {"detail": str(self), "objections": objections}
 
@@ -49,7 +49,7 @@ def select_unconfirmed(objections: Iterable[Objection], confirmed: frozenset[str
     return [each for known in by_code.values() for each in known]
 
 
-def require_confirmed(objections: Iterable[Objection], confirmed: frozenset[str]) -> None:
+def require_confirmed(objections: Sequence[Objection], confirmed: frozenset[str]) -> None:
     """Raise ``Doubted`` unless all objections are confirmed."""
     if unconfirmed := select_unconfirmed(objections, confirmed):
-        raise Doubted(unconfirmed)
+        raise Doubted(unconfirmed, confirmed.intersection(each.code for each in objections))

@@ -6,6 +6,10 @@ raise errors; the style of their route turns both into bytes. Only the type of a
 
 from typing import Final
 
+import msgspec
+
+from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.wording import Message
 from nacos_core.errors import (
     AlreadyExists,
     CallRefused,
@@ -23,6 +27,7 @@ from nacos_core.errors import (
     OverQuota,
     ParameterRefused,
     TooManyGrays,
+    WordedError,
 )
 from nacos_core.server import responses
 from nacos_core.server.responses import Code, Headers, Reply, RestResult, to_json
@@ -31,7 +36,7 @@ from nacos_core.server.responses import Code, Headers, Reply, RestResult, to_jso
 class RequestError(Coded):
     """A request that cannot be answered, with the status and code of its response."""
 
-    def __init__(self, status: int, code: Code, text: str) -> None:
+    def __init__(self, status: int, code: Code, text: Message) -> None:
         super().__init__(text)
         self.status = status
         self.code = code
@@ -91,6 +96,17 @@ def status_and_code(error: Exception) -> tuple[int, Code]:
             return 400, responses.OVER_QUOTA[error.level]
         case _:
             return next(_ERRORS[base] for base in type(error).__mro__ if base in _ERRORS)
+
+
+def add_details(reply: Reply, error: Exception) -> Reply:
+    """Add the kind and the diagnostic of an error to its response, for a request that has asked for them."""
+    if isinstance(error, WordedError) and error.diagnostic:
+        if not reply.body.startswith(b'{"'):  # the texts of version 1 have no place for it
+            reply = Reply(reply.status, responses.JSON, responses.failure(status_and_code(error)[1], str(error)))
+        reply = reply._replace(body=to_json(msgspec.json.decode(reply.body) | {"diagnostic": error.diagnostic}))
+    if isinstance(error, NacosCoreError) and error.wire_kind:
+        reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
+    return reply
 
 
 class ResponseStyle:

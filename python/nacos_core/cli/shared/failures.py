@@ -11,6 +11,7 @@ from nacos_core.client.errors import AccessDenied, NotSupported, Objected, Serve
 from nacos_core.client.spelling import as_command
 from nacos_core.common.names import namespace_of
 from nacos_core.common.objections import list_lines
+from nacos_core.common.wording import HTTP
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 
 
@@ -33,7 +34,7 @@ def run_reporting_errors(
     except Objected as error:
         out.result({"objections": error.objections})
         for line in (*list_lines(error.objections), "nothing was written. If it is no mistake, repeat it with --force"):
-            out.note(line)
+            out.note(HTTP.render(line))
         return REFUSED
     except UnicodeEncodeError:  # Python passes invalid UTF-8 as surrogates (PEP 383)
         out.note("an argument is not UTF-8")

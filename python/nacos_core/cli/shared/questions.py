@@ -11,6 +11,7 @@ import nacos_core
 from nacos_core.cli.shared.commands import flag
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.common.objections import Objection, list_lines
+from nacos_core.common.wording import HTTP
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
@@ -62,7 +63,7 @@ async def _ask_about(out: Printer, objections: Sequence[Objection]) -> bool:
 
 def _note_objections(out: Printer, objections: Sequence[Objection]) -> None:
     for line in list_lines(objections):
-        out.note(line)
+        out.note(HTTP.render(line))
 
 
 def settle_objections(out: Printer, objections: Sequence[Objection]) -> None:

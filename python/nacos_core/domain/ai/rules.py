@@ -9,6 +9,7 @@ import re
 from enum import Enum
 from typing import Final
 
+from nacos_core.common.wording import Message
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
 
 MCP_NAME_CHARACTERS_MAX: Final = 128
@@ -74,7 +75,7 @@ _CODES: Final = {
 class Refused(InvalidParameter, Coded):
     """A request to the AI registry is invalid. The message says why."""
 
-    def __init__(self, reason: Reason, text: str) -> None:
+    def __init__(self, reason: Reason, text: Message) -> None:
         super().__init__(text)
         self.reason = reason
         self.status, self.code = _CODES[reason]

@@ -4,9 +4,9 @@ import re
 from typing import Final
 
 from nacos_core import limits
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import ADMINISTRATOR_ROLE as ADMINISTRATOR_ROLE
 from nacos_core.common.names import READER_ROLE
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
@@ -33,7 +33,7 @@ def check_new_user(name: str) -> None:
     _check_name("username", name)
     if name == ADMINISTRATOR:
         text = f"User `{ADMINISTRATOR}` is the administrator: create it with POST /nacos/v3/auth/user/admin"
-        raise with_reason(AccountRefused(text), "name-taken")
+        raise AccountRefused(refusal("name-taken", text))
 
 
 def check_password(password: str, characters_min: int = 1) -> None:
@@ -42,7 +42,7 @@ def check_password(password: str, characters_min: int = 1) -> None:
         raise AccountRefused("the password is blank")
     if len(password) < characters_min:
         text = f"the password is too short: this server asks for at least {characters_min} characters"
-        raise with_reason(AccountRefused(text), "password-short", count=characters_min)
+        raise AccountRefused(refusal("password-short", text, count=characters_min))
     if len(password) > limits.CREDENTIAL_CHARACTERS_MAX:
         raise AccountRefused(f"the password is too long, over {limits.CREDENTIAL_CHARACTERS_MAX} characters")
 
@@ -107,5 +107,5 @@ def read_networks(text: str) -> str:
 def _check_name(parameter: str, name: str) -> None:
     if len(name) > ACCOUNT_NAME_CHARACTERS_MAX or not _is_name(name):
         text = f"{parameter} '{name[:ACCOUNT_NAME_CHARACTERS_MAX]}' is not 1 to "
-        error = AccountRefused(f"{text}{ACCOUNT_NAME_CHARACTERS_MAX} characters without spaces")
-        raise with_reason(error, "name-unfit", count=ACCOUNT_NAME_CHARACTERS_MAX)
+        text = f"{text}{ACCOUNT_NAME_CHARACTERS_MAX} characters without spaces"
+        raise AccountRefused(refusal("name-unfit", text, count=ACCOUNT_NAME_CHARACTERS_MAX))

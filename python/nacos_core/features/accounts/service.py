@@ -5,8 +5,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import READER_ROLE
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain.accounts import ADMINISTRATOR, PASSWORD_CHARACTERS_MIN
 from nacos_core.errors import Overloaded
 from nacos_core.features.accounts import rules
@@ -79,7 +79,7 @@ class AccountService:
         rules.check_new_user(user)
         rules.check_password(password, self._password_characters_min)
         if self.known.password_hash(user) is not None:
-            raise with_reason(AccountRefused(f"user '{user}' already exist!"), "name-taken")
+            raise AccountRefused(refusal("name-taken", f"user '{user}' already exist!"))
         return CreateUser(user, await self._hash(password))
 
     def build_import_user(self, user: str, password_hash: str) -> CreateUser:

@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core._core import Hub
 from nacos_core.common.names import READER_ROLE
+from nacos_core.common.wording import action
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
@@ -353,7 +354,7 @@ class Accounts:
         if not until_ms:
             self.old_key, self._lapsed_keys = None, []
         elif self.old_key is not None:
-            raise CommandRefused("an old key still holds: wait for its end, or run `nacos-core signing-key retire`")
+            raise CommandRefused(t"an old key still holds: wait for its end, or run {action('signing-key retire')}")
         else:
             self.old_key = OldKey(self.administrator.token_key, until_ms)
         self.administrator = msgspec.structs.replace(self.administrator, token_key=key)
@@ -612,7 +613,7 @@ class Accounts:
         elif user in self.disabled:
             raise CommandRefused(f"'{user}' is disabled, so its old password cannot stay: change it without an overlap")
         elif user in self.old_passwords:
-            raise CommandRefused(f"an old password of '{user}' still holds: first run `nacos-core user retire {user}`")
+            raise CommandRefused(t"an old password of '{user}' still holds: first run {action('user retire', user)}")
         else:
             sealed_by = self.list_seals(user)[fingerprint(password_hash)]
             self.old_passwords[user] = OldPassword(password_hash, sealed_by, until_ms)

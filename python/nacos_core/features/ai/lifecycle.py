@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.domain.ai.archives import is_executable
 from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
@@ -111,7 +111,7 @@ def add_version(
     kind.check_version(version)
     if status == "draft" and resource.draft is not None:
         text = f"{kind.title} {resource.name} has the draft {resource.draft.name}: publish or delete it first"
-        raise with_reason(Refused(Reason.EXISTS, text), "draft-exists", version=resource.draft.name)
+        raise Refused(Reason.EXISTS, refusal("draft-exists", text, version=resource.draft.name))
     if resource.find(version) is not None:
         raise refuse_existing(kind, resource, version)
     if len(resource.versions) >= AI_VERSIONS_COUNT_MAX:
@@ -126,8 +126,8 @@ def add_version(
 
 def refuse_existing(kind: Kind, resource: Resource, version: str) -> Refused:
     """Return the error for a new version whose name is taken."""
-    error = Refused(kind.version_exists, f"{kind.title} version already exists: {resource.name}@{version}")
-    return with_reason(error, "version-exists", version=version)
+    text = f"{kind.title} version already exists: {resource.name}@{version}"
+    return Refused(kind.version_exists, refusal("version-exists", text, version=version))
 
 
 def change_version(

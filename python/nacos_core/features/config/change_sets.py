@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
@@ -141,8 +142,8 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             (bytes_count, CHANGES_BYTES_MAX, of_bytes),
         ):
             if count > count_max:
-                remedy = "apply it in parts, or with `config apply --one-by-one`"
-                raise ConfigRefused(f"this apply has {count} {unit}, and the limit is {count_max}: {remedy}")
+                remedy = t"apply it in parts, or with {Parameter('one_by_one', True)}"
+                raise ConfigRefused(t"this apply has {count} {unit}, and the limit is {count_max}: {remedy}")
 
     def check_limits(self) -> None:
         """Raise ``ConfigRefused`` for a set that is empty or too large, or names a configuration twice."""

@@ -4,8 +4,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import Values
@@ -85,17 +86,17 @@ class ConfigEdit(OfConfig, frozen=True):
                 raise CommandRefused(f"{'/'.join(self.key)} is encrypted by its clients, so it cannot refer to values")
             return filler.fill(self.key, new.content, new.type)
         if (remedy := self._flattening_remedy) and any(each.values for each in self.replaced_versions(configs)):
-            error = CommandRefused(
-                f"{'/'.join(self.key)} is a template, and this content has no references to values. Clients get the "
-                f"finished content, so do not write that back: edit `nacos-core config get --template`, or {remedy}"
+            text = (
+                t"{'/'.join(self.key)} is a template, and this content has no references to values. Clients get the "
+                t"finished content, so do not write that back: edit {action('config get', template=True)}, or {remedy}"
             )
-            raise with_reason(error, "is-template", name=self.data_id)
+            raise CommandRefused(refusal("is-template", text, name=self.data_id))
         return None
 
     @property
-    def _flattening_remedy(self) -> str:
+    def _flattening_remedy(self) -> Message:
         """How to replace a template on purpose; empty if this command may do that."""
-        return "publish it with --no-values (parameter values=false) to end the filling in"
+        return t"publish it with {Parameter('values', False, query='values=false')} to end the filling in"
 
     def _fill(self, state: StateMachine) -> Filling | None:
         return self.fill(state.hub.configs, Filler(state[Values]))

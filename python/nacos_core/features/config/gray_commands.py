@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING, Any, Final
 
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PublishConfig
@@ -27,8 +28,8 @@ class _OfGray(ConfigEdit, frozen=True):
         return super().describe()[0], f"release {self.name}: {self._message}".removesuffix(": ")
 
     @property
-    def _flattening_remedy(self) -> str:
-        return "publish the gray release with --values (parameter values=true)"
+    def _flattening_remedy(self) -> Message:
+        return t"publish the gray release with {Parameter('values', True, query='values=true')}"
 
     def digest(self, state: StateMachine, now_ms: int) -> str | None:
         release = find_release(state.hub.configs, self.key, self.name)
@@ -141,8 +142,8 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
 
     def _edit(self, state: StateMachine, now_ms: int) -> RawOutcome:
         if is_step(state.hub.configs, self.key, self.name):  # it may have values that are not stored yet
-            remedy = "let the rollout finish, or take it back with `nacos-core changes undo`"
-            raise CommandRefused(f"the gray release {self.name} is one part of a rollout: {remedy}")
+            remedy = t"let the rollout finish, or take it back with {action('changes undo')}"
+            raise CommandRefused(t"the gray release {self.name} is one part of a rollout: {remedy}")
         self._fill(state)  # only to refuse a plain release of a template: the core moves the finished content
         outcome = state.hub.configs.promote_gray(
             *self.key,

@@ -6,8 +6,9 @@ Members do this while they apply the log, so a change of the results needs a new
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.wording import action
 from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -80,16 +81,16 @@ class Filler:
             stored = self._values.get(reference)
             if stored is not None and stored.is_known_in(key[0]):
                 text = f"the value {reference} is in use by {'/'.join(key)}: remove its references first"
-                return with_reason(CommandRefused(text), "value-in-use", name=key[2])
+                return CommandRefused(refusal("value-in-use", text, name=key[2]))
         names = ", ".join(missing[:_NAMED_COUNT_MAX])
         names += f" and {len(missing) - _NAMED_COUNT_MAX} more" if len(missing) > _NAMED_COUNT_MAX else ""
         namespace, name = missing[0].split("/", 1)
         if namespace == key[0]:
-            remedy = f"create it with `nacos-core value set {name} --namespace {namespace}`"
+            remedy = t"create it with {action('value set', name, namespace=namespace)}"
         else:
-            remedy = f"{namespace} must have it and share it with {key[0]}"
-        error = CommandRefused(f"{'/'.join(key)} refers to a missing value ({names}): {remedy}")
-        return with_reason(error, "missing-value", name=key[2], namespace=namespace, value=name)
+            remedy = t"{namespace} must have it and share it with {key[0]}"
+        why = t"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
+        return CommandRefused(refusal("missing-value", why, name=key[2], namespace=namespace, value=name))
 
 
 def parse(key: Key, content: bytes, type: str) -> Template:

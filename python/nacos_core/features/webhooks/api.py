@@ -5,8 +5,8 @@ from urllib.parse import urlsplit
 
 from msgspec.structs import replace
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused, InvalidParameter
 from nacos_core.features.changes.store.state import ChangeStore
@@ -74,7 +74,7 @@ class DescribedWebhook(OneWebhook):
 async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
     if params.name in call.context.state[Webhooks].targets:
-        raise with_reason(CommandRefused(explain_taken(params.name)), "name-taken")
+        raise CommandRefused(refusal("name-taken", explain_taken(params.name)))
     secret = call.context.own(rules.Secrets).make()
     target = await _read(call, params, Target(params.name, "", "standard", secret))
     groups = rules.read_groups(params.groups or "")
@@ -142,11 +142,11 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
     rules.check(target)
     for each in sorted({*target.namespaces} - {*old.namespaces, DEFAULT_NAMESPACE}):
         if call.context.state[Namespaces].get(each) is None:
-            raise with_reason(
-                InvalidParameter(f"there is no namespace with the id {each[:128]!r}"), "no-namespace", name=each[:128]
+            raise InvalidParameter(
+                refusal("no-namespace", f"there is no namespace with the id {each[:128]!r}", name=each[:128])
             )
     try:
         await resolve(find_allowed(call.context), urlsplit(target.url).hostname or "")
     except NotReached as error:
-        raise with_reason(InvalidParameter(str(error)), "not-reached") from None
+        raise InvalidParameter(refusal("not-reached", str(error))) from None
     return target

@@ -5,7 +5,7 @@ from base64 import b64encode
 from collections.abc import Callable
 from typing import Final, get_args
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.suggestions import guess_of
 from nacos_core.domain.urls import check_url
 from nacos_core.errors import InvalidParameter
@@ -47,10 +47,10 @@ def read_types(text: str) -> tuple[str, ...]:
         found = {each for each in TYPES if name in (each, each.partition(".")[0])}
         if not found:
             guess = guess_of(name[:64], TYPES)
-            raise with_reason(
-                InvalidParameter(f"unknown event {name[:64]!r}{guess} (known: {', '.join(TYPES)})"),
-                "unknown-event",
-                name=name[:64],
+            raise InvalidParameter(
+                refusal(
+                    "unknown-event", f"unknown event {name[:64]!r}{guess} (known: {', '.join(TYPES)})", name=name[:64]
+                )
             )
         chosen |= found
     return tuple(each for each in TYPES if each in chosen)
@@ -81,7 +81,7 @@ def check(target: Target) -> None:
     """Raise ``InvalidParameter`` for a target that cannot work. The messages never repeat a secret or the URL."""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}", target.name):
         text = "the name of a webhook has 1 to 64 letters, digits, dots, hyphens and underscores"
-        raise with_reason(InvalidParameter(text), "name-not-plain")
+        raise InvalidParameter(refusal("name-not-plain", text))
     check_url(target.url)
     if target.robot_secret and target.format not in ("dingtalk", "feishu"):
         raise InvalidParameter("only the formats dingtalk and feishu have a robot secret")

@@ -12,8 +12,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.wording import Message
 from nacos_core.errors import ConfigRefused
 from nacos_core.limits import CONTENT_CHARACTERS_MAX
 
@@ -121,18 +122,17 @@ _REASONS: Final = {
 class StoredSchemaRefused(ConfigRefused):
     """A check against the stored schema failed. The message may quote that schema."""
 
-    def __init__(self, text: str, key: Key) -> None:
+    def __init__(self, text: Message, key: Key) -> None:
         super().__init__(text)
         self.key = key
 
 
 def build_refusal(subject: Subject, verdict: ValidationResult, why: str) -> ConfigRefused:
     """Build the error for a failed check."""
-    text = _describe_failure(subject, verdict, why)
-    error = ConfigRefused(text)
+    text = refusal(_REASONS.get(verdict, "not-checked"), _describe_failure(subject, verdict, why), name=subject.data_id)
     if subject.schema and not subject.sets_schema and verdict not in (ValidationResult.TYPE, ValidationResult.EVADED):
-        error = StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
-    return with_reason(error, _REASONS.get(verdict, "not-checked"), name=subject.data_id)
+        return StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
+    return ConfigRefused(text)
 
 
 def _describe_failure(subject: Subject, verdict: ValidationResult, why: str) -> str:

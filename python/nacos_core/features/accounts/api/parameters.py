@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from nacos_core import limits
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.listing import matches_pattern
 from nacos_core.replication.commands import Command
@@ -44,6 +44,6 @@ async def apply(call: Call, command: Command, message: str, *, is_taken: bool = 
         await call.context.writes.apply(command, call.request)
     except CommandRefused as error:
         if is_taken:
-            with_reason(error, "name-taken")
+            raise type(error)(refusal("name-taken", error)) from None
         raise
     return rest_result(message)

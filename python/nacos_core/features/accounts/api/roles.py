@@ -4,7 +4,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, List, apply
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
@@ -130,7 +130,7 @@ async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
     if asked.creates_role and (is_of_group or call.context.state[Accounts].has_role(asked.role)):
-        raise with_reason(AccountRefused(f"the role '{asked.role}' exists already"), "name-taken")
+        raise AccountRefused(refusal("name-taken", f"the role '{asked.role}' exists already"))
     command = call.context.own(AccountService).build_grant_permission(
         asked.role, asked.resource, asked.action, creates_role=is_of_group or asked.creates_role
     )

@@ -13,6 +13,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core._core import GrpcRequest, HttpRequest, Hub
+from nacos_core.common.wording import action
 from nacos_core.errors import NotReady
 from nacos_core.features.accounts.access_tokens import digest_of, is_secret
 from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
@@ -174,7 +175,7 @@ class Authenticator:
             with suppress(TokenRefused):
                 claims = tokens.check(identity.text, self._wall_clock())
                 return EndSession(claims.sub, claims.exp * 1000, digest_of(identity.text))
-        raise AccountRefused("the request has no token of a login; `nacos-core token remove` ends an access token")
+        raise AccountRefused(t"the request has no token of a login; {action('token remove')} ends an access token")
 
     def _identify(
         self,

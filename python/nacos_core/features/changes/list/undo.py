@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message, action
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.errors import ConfigRefused
+from nacos_core.errors import ConfigRefused, WordedError
 from nacos_core.features.changes.list.model import Change, Item
 from nacos_core.features.changes.review.bases import list_ended_releases
 from nacos_core.features.changes.rollouts.commands import AbortRollout
@@ -36,14 +37,16 @@ _WITHOUT_EFFECT: Final = {
 }
 
 
-class Obstacle(Exception):
+class Obstacle(WordedError):
     """A change cannot be taken back now."""
 
-    def __init__(self, code: Code, change: Change, why: str, names: Sequence[str] = (), remedy: str = "") -> None:
+    def __init__(
+        self, code: Code, change: Change, why: Message, names: Sequence[str] = (), remedy: Message = ""
+    ) -> None:
         more = f" and {len(names) - NAMED_COUNT_MAX} more" if len(names) > NAMED_COUNT_MAX else ""
         self.code, self.names = code, list(names[:NAMED_COUNT_MAX])
         listed = f": {', '.join(self.names)}{more}" if names else ""
-        super().__init__(f"{change.id} cannot be taken back: {why}{listed}{remedy}")
+        super().__init__(t"{change.id} cannot be taken back: {why}{listed}{remedy}")
 
 
 class Undo:
@@ -86,7 +89,7 @@ class Undo:
         if change.rollout is not None and record.is_open:
             return AbortRollout(change.rollout.key, change.rollout.id, self._user)
         if any(each.type == "resource" for each in self._items):
-            raise Obstacle("unsupported", change, "it is a change of the AI registry, so use `nacos-core ai`")
+            raise Obstacle("unsupported", change, t"it is a change of the AI registry, so use {action('ai')}")
         if self._count > CHANGES_COUNT_MAX:
             why = f"it has {self._count} configurations, and one step changes at most {CHANGES_COUNT_MAX}"
             raise Obstacle("too-large", change, why)
@@ -107,7 +110,9 @@ class Undo:
             raise Obstacle("undone", self._change, f"{by.id} has done that already", names)
         if names:
             keys = ", ".join(list(dict.fromkeys(self.changed_again))[:NAMED_COUNT_MAX])
-            remedy = f". A later change has set {keys} again: take that one back first, or use `config key set`"
+            remedy = (
+                t". A later change has set {keys} again: take that one back first, or use {action('config key set')}"
+            )
             raise Obstacle("changed", self._change, "this has changed since", names, remedy if keys else "")
 
     def find_versions(self, key: Key) -> tuple[ConfigView, ConfigView] | None:
@@ -149,7 +154,7 @@ class Undo:
     def _restore_release(self) -> PublishGray | RemoveGray:
         change, item = self._change, self._items[0]
         if self._count > 1 or (item.release == RELEASE and item.operation != "I"):
-            raise Obstacle("unsupported", change, "publish its gray releases again with `nacos-core config gray`")
+            raise Obstacle("unsupported", change, t"publish its gray releases again with {action('config gray')}")
         # The last event of a promotion or a removal alone would look like the stop of a release.
         if self._expired or not self._has_all_events():
             raise Obstacle("expired", change, "its history has expired")
@@ -167,7 +172,7 @@ class Undo:
         # Any other event has the terms after its change, so the former ones are in the event just before it.
         earlier = self._configs.history_event_before(*item.key, event.id)
         if earlier is None or earlier.gray is None or revision_of(earlier.updated) != revision_of(event.config):
-            why = "the history of its gray release has expired, so set the former terms with `nacos-core config gray`"
+            why = t"the history of its gray release has expired, so set the former terms with {action('config gray')}"
             raise Obstacle("expired", self._change, why)
         return earlier.gray
 
@@ -195,7 +200,7 @@ class Undo:
         if not items.is_complete:
             raise Obstacle("too-large", change, f"it has changed more than {EDITS_COUNT_MAX} instances")
         if not edits:
-            raise Obstacle("unsupported", change, "set the minimum again with `nacos-core naming nearest`")
+            raise Obstacle("unsupported", change, t"set the minimum again with {action('naming nearest')}")
         if edits[0].after is None and edits[0].registration is None:
             raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
         number = change.record.instance_number

@@ -11,8 +11,8 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core import limits
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
@@ -143,11 +143,11 @@ def _check_earlier_releases(state: StateMachine, request: Request, edit: Edit) -
 
 def _refuse_reversal(state: StateMachine, other: str, key: Key) -> CommandRefused:
     id = state[ChangeStore].find_id(other)
-    error = CommandRefused(
+    text = (
         f"{id} changes {key[2]} first, and this write would revert that, because it was computed without it: repeat "
         f"the write when {id} has ended, or send a whole content that has both changes"
     )
-    return with_reason(error, "comes-first", id=id, namespace=key[0], name=key[2])
+    return CommandRefused(refusal("comes-first", text, id=id, namespace=key[0], name=key[2]))
 
 
 def check_rollouts(state: StateMachine, commands: Sequence[Command], keys: Collection[Key]) -> None:
@@ -164,11 +164,11 @@ def check_rollouts(state: StateMachine, commands: Sequence[Command], keys: Colle
         if is_single and edit.after is not None and md5(edit.after.content) == rollout.md5:  # this finishes it
             continue
         id = state[ChangeStore].find_id(rollout.name)
-        error = CommandRefused(
+        text = (
             f"{id} rolls out {key[2]}, and this write would revert that, because it was computed without it: wait "
             f"for the end of {id}, or abort it"
         )
-        raise with_reason(error, "rolling-out", id=id, namespace=key[0], name=key[2])
+        raise CommandRefused(refusal("rolling-out", text, id=id, namespace=key[0], name=key[2]))
 
 
 def _find_rollout(state: StateMachine, key: Key) -> Rollout | None:
@@ -217,12 +217,12 @@ def check_renewal(state: StateMachine, request: Request, renewed: list[Edit]) ->
     for key, edit in _by_key(renewed).items():
         if key in computed and _describe_base(edit) != _describe_base(stored[key]):
             id = state[ChangeStore].find_id(request.name)
-            error = CommandRefused(
+            text = (
                 f"{id} was computed from another version of {key[2]} than that of "
                 f"{_find_last_change(state, request, edit)}, and a renewal does not merge: withdraw {id} and repeat "
                 "its operation"
             )
-            raise with_reason(error, "not-renewable")
+            raise CommandRefused(refusal("not-renewable", text))
 
 
 def _describe_base(edit: Edit) -> tuple[bytes | str | None, ...]:

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from nacos_core.common.meetings import Fate
 from nacos_core.common.names import Key
+from nacos_core.common.wording import action
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused, read_refusal
 from nacos_core.features.ai.commands import ChangeResource
@@ -254,8 +255,8 @@ def _foresee_later(
 def _refuse_repetition(state: StateMachine, outdated: Request) -> CommandRefused:
     """Return the refusal of a write that seems needless only because of a request that will not be applied."""
     id = state[ChangeStore].find_id(outdated.name)
-    remedy = f"withdraw it with `nacos-core changes withdraw {id}`, and repeat this write"
-    return CommandRefused(f"{id} has this change already, but is outdated: {remedy}")
+    remedy = t"withdraw it with {action('changes withdraw', id)}, and repeat this write"
+    return CommandRefused(t"{id} has this change already, but is outdated: {remedy}")
 
 
 def _find_schedule_refusal(state: StateMachine, request: Request) -> str:

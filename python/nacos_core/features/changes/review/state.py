@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.changes.review import planned
@@ -36,6 +37,7 @@ CLOSED_COUNT_MAX: Final = 1000
 """Beyond it, the requests that were closed first are deleted."""
 REQUEST_KEPT_MS: Final = 90 * 86_400_000
 """A request is deleted this long after its last change, unless it is scheduled."""
+REVIEW: Final = Parameter("review", option="--review MESSAGE", query="review=open, with changeMessage")
 _HELD: Final = "held since a forced promotion: withdraw it, or release it with `nacos-core cluster resume`"
 """The start of the comment that marks a held schedule. Snapshots store it, so it must not change."""
 _DOUBTED: Final = "it was open at a forced promotion: the former primary may have changed, rejected or withdrawn it"
@@ -479,7 +481,7 @@ class Reviews:
     def intercept(self, command: Command, index: int, now_ms: int) -> RawOutcome:
         """See ``Interceptor.intercept``."""
         if self.protections and (blocking := self.find_blocking(command)):
-            return Refusal("refused", explain_protection(blocking[0].namespace, command))
+            return Refusal.of(explain_protection(blocking[0].namespace, command))
         outcome = self._state.apply_command(command, index, now_ms)
         if outcome is True and isinstance(command, RemoveNamespace):
             for each in self:
@@ -515,12 +517,12 @@ def _differs(stored: Edit, present: Edit) -> bool:
     return stored != (present if stored.used_values else msgspec.structs.replace(present, used_values=()))
 
 
-def explain_protection(namespace: str, command: Command) -> str:
+def explain_protection(namespace: str, command: Command) -> Message:
     """Return why a command is refused, with the remedy."""
     if isinstance(command, RemoveNamespace):
-        return f"namespace {namespace} is protected: run `nacos-core namespace unprotect {namespace}` first"
+        return t"namespace {namespace} is protected: run {action('namespace unprotect', namespace)} first"
     return (
-        f"namespace {namespace} is protected, so a second person must approve this change. Request it in the console, "
-        "with the option --review MESSAGE, or with the parameters review=open and changeMessage. For programs, an "
-        "administrator can exempt a role or a group: nacos-core namespace protect --help"
+        t"namespace {namespace} is protected, so a second person must approve this change. Request it in the console, "
+        t"or with {REVIEW}. For programs, an administrator can exempt a role or a group: "
+        t"see {action('namespace protect')}"
     )

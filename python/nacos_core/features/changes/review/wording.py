@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.meetings import Fate, Meeting
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Action, Message, action, join
 from nacos_core.features.changes.review.meetings import Met
 from nacos_core.features.changes.review.state import Request, Reviews
 from nacos_core.features.changes.review.survey import Items
@@ -19,30 +20,30 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _OF_ROLLOUTS: Final[dict[Fate, tuple[str, str]]] = {
-    "aborts": ("this write aborts it: `{command}` shows its undelivered difference", "show"),
+    "aborts": ("this write aborts it: {command} shows its undelivered difference", "show"),
     "finishes": ("this write finishes it, because all clients get its content", ""),
-    "overtaken-by": ("it goes on, and will replace this version: `{command}` aborts it", "undo"),
-    "hides": ("the clients of this gray release neither get it nor test it: see `{command}`", "show"),
+    "overtaken-by": ("it goes on, and will replace this version: {command} aborts it", "undo"),
+    "hides": ("the clients of this gray release neither get it nor test it: see {command}", "show"),
     "builds-on": ("this change builds on it", ""),
     "repeats": ("it has this change already, so nothing was stored. If it is taken back, repeat this write", ""),
-    "overwrites": ("at its own time, this change replaces that content as a whole: see `{command}`", "show"),
-    "competes": ("the first of the two changes that is done may end the other: see `{command}`", "show"),
+    "overwrites": ("at its own time, this change replaces that content as a whole: see {command}", "show"),
+    "competes": ("the first of the two changes that is done may end the other: see {command}", "show"),
 }
 _OUTDATED: Final = "outdated: it will not be applied while its base differs"
 _OF_REQUESTS: Final[dict[Fate, tuple[str, str]]] = {
     "may-outdate": (
-        "and changes keys of {item}: it is outdated if this write changes the same. See `{command}`",
+        "and changes keys of {item}: it is outdated if this write changes the same. See {command}",
         "show",
     ),
-    "revives": ("and is valid again, because {item} is back at its base: `{command}` cancels it", "withdraw"),
-    "follows": ("and still makes its keys in {item}, on the new content", ""),
-    "blocks": ("but is not applied if this rollout of {item} still runs then: `{command}` cancels it", "withdraw"),
-    "overtaken-by": ("and will change {item} again: `{command}` cancels it", "withdraw"),
+    "revives": ("is valid again, because {item} is back at its base: {command} cancels it", "withdraw"),
+    "follows": ("still makes its keys in {item}, on the new content", ""),
+    "blocks": ("but is not applied if this rollout of {item} still runs then: {command} cancels it", "withdraw"),
+    "overtaken-by": ("and will change {item} again: {command} cancels it", "withdraw"),
     "builds-on": ("and this change builds on it", ""),
     "repeats": ("and has this change already, so nothing was stored. If it is cancelled, repeat this write", ""),
-    "hides": ("but the clients of this gray release will not get its version of {item}: see `{command}`", "show"),
-    "overwrites": ("and afterwards this change replaces its version of {item} as a whole: see `{command}`", "show"),
-    "competes": ("and concerns {item} too: the first that is done may end the other. See `{command}`", "show"),
+    "hides": ("but the clients of this gray release will not get its version of {item}: see {command}", "show"),
+    "overwrites": ("and afterwards this change replaces its version of {item} as a whole: see {command}", "show"),
+    "competes": ("and concerns {item} too: the first that is done may end the other. See {command}", "show"),
 }
 
 
@@ -70,11 +71,16 @@ def _show(key: Key) -> str:
     return _name(key) if key[1] else f"the value {_name(key)}"
 
 
+def _fill(fate: str, key: Key, command: Action | None) -> Message:
+    """Return a text of the tables above with its item and its command."""
+    return join(command or "", (each.format(item=_show(key)) for each in fate.split("{command}")))
+
+
 def _word_rollout(state: StateMachine, rollout: Rollout, key: Key, effect: Fate) -> Meeting:
     id, (fate, verb) = state[ChangeStore].find_id(rollout.name), _OF_ROLLOUTS[effect]
-    command = verb and f"nacos-core changes {verb} {id}"
-    text = f"{id} rolls out {_show(key)}; {fate.format(command=command)}"
-    return Meeting(id, _name(key), effect, text, command, is_rollout=True)
+    command = action(f"changes {verb}", id) if verb else None
+    text = t"{id} rolls out {_show(key)}; {_fill(fate, key, command)}"
+    return Meeting.build(id, _name(key), effect, text, command, is_rollout=True)
 
 
 def _word_request(state: StateMachine, request: Request, key: Key, effect: Fate, *, has_steps: bool) -> Meeting:
@@ -82,30 +88,29 @@ def _word_request(state: StateMachine, request: Request, key: Key, effect: Fate,
     fate, verb = _OF_REQUESTS.get(effect) or _advise_on_outdated(state, request)
     if effect == "outdates":
         fate = f"and after this write it is {fate}"
-    if has_steps and effect in ("revives", "follows"):
-        fate = fate.replace("and ", "and once this rollout is done it ", 1)
-    command = verb and f"nacos-core changes {verb} {id}"
+    if effect in ("revives", "follows"):
+        fate = f"and once this rollout is done it {fate}" if has_steps else f"and {fate}"
+    command = action(f"changes {verb}", id) if verb else None
     stage = "a draft" if request.stage == "draft" else request.stage
     due = f" for {timestamp(request.at_ms).partition('.')[0]}Z" if request.at_ms else ""
-    text = f"{id} is {stage}{due}, {fate.format(item=_show(key), command=command)}"
-    return Meeting(id, _name(key), effect, text, command)
+    text = t"{id} is {stage}{due}, {_fill(fate, key, command)}"
+    return Meeting.build(id, _name(key), effect, text, command)
 
 
 def _advise_on_outdated(state: StateMachine, request: Request) -> tuple[str, str]:
     """Advise a renewal only for whole contents. Until the upgrade is finished, requests do not mark them."""
     is_whole = not request.computed_keys and all(isinstance(it, ConfigEdit) for it in state[Reviews].decode(request))
     if is_whole and rules_of(state).knows_bases:
-        return _OUTDATED + ". After `{command}`, it replaces the new version", "renew"
-    return _OUTDATED + ". Withdraw it with `{command}`, and repeat its operation if that is still needed", "withdraw"
+        return _OUTDATED + ". After {command}, it replaces the new version", "renew"
+    return _OUTDATED + ". Withdraw it with {command}, and repeat its operation if that is still needed", "withdraw"
 
 
 def _word_release(name: str, key: Key, effect: Fate, *, is_key_obvious: bool) -> Meeting:
+    id, item = f"gray:{name}", _name(key)
     if effect == "ends":
-        return Meeting(
-            f"gray:{name}", _name(key), effect, f"the gray release {name} of {_name(key)} ends with the removal"
-        )
-    text = f"the gray release {name} of {_name(key)} runs, and its clients keep its content"
+        return Meeting.build(id, item, effect, f"the gray release {name} of {item} ends with the removal")
+    text = t"the gray release {name} of {item} runs, and its clients keep its content"
     if is_key_obvious:
-        text = f"the gray release {name} is running, and its clients do not get this version (see `config gray list`)"
-    command = f"nacos-core config gray list {key[2]} --group {key[1]} --namespace {key[0]}"
-    return Meeting(f"gray:{name}", _name(key), effect, text, command)
+        see = action("config gray list", key[2])
+        text = t"the gray release {name} is running, and its clients do not get this version (see {see})"
+    return Meeting.build(id, item, effect, text, action("config gray list", key[2], group=key[1], namespace=key[0]))

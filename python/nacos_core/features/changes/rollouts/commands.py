@@ -4,8 +4,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
@@ -189,8 +189,8 @@ def check_free(state: StateMachine, key: Key) -> None:
     """Raise ``CommandRefused`` unless a rollout of a configuration can start now."""
     if (active := state[Rollouts].find_active(key)) is not None:
         name = record.id if (record := state[ChangeStore].find(active.name)) else active.id
-        error = CommandRefused(f"rollout {name} of {key[2]} has not ended: wait for it, or abort it")
-        raise with_reason(error, "rolling-out", id=name, namespace=key[0], name=key[2])
+        text = f"rollout {name} of {key[2]} has not ended: wait for it, or abort it"
+        raise CommandRefused(refusal("rolling-out", text, id=name, namespace=key[0], name=key[2]))
     if len(state[Rollouts].active) >= ROLLOUTS_COUNT_MAX:
         raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
 

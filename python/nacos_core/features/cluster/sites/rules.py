@@ -1,13 +1,17 @@
 """When a site may be promoted by force, and with whose data."""
 
 from collections.abc import Mapping
+from typing import Final
 
 import msgspec
 
+from nacos_core.common.wording import Parameter, action
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.eras import era_of
 from nacos_core.consensus.sites.lineage import is_backed
 from nacos_core.errors import MembershipRefused
+
+_FORCE: Final = Parameter("force", True)
 
 
 class Position(msgspec.Struct, frozen=True, array_like=True):
@@ -48,7 +52,7 @@ def choose_successor(configuration: Configuration, site: str, positions: Mapping
     if _leads_already(newest, site, positions):
         return None
     if not configuration.standby_site:
-        raise MembershipRefused(f"{site} is the only site: start its members, or use `nacos-core cluster recover`")
+        raise MembershipRefused(t"{site} is the only site: start its members, or use {action('cluster recover')}")
     fit = [node_id for node_id, each in positions.items() if each.can_lead and node_id in configuration.ids_in(site)]
     chosen_id = max(fit, key=lambda each: (positions[each].log_end, each), default="")
     known_to_chosen = positions[chosen_id].configuration if fit else None
@@ -69,14 +73,14 @@ def _leads_already(newest: Configuration, site: str, positions: Mapping[str, Pos
         if leader_id in newest.ids_in(site) and (has_begun or newest.primary_site == site):
             return True
         raise MembershipRefused(
-            f"the site {newest.site_of(leader_id)} answers and takes writes: promote {site} without --force, "
-            "which loses nothing"
+            t"the site {newest.site_of(leader_id)} answers and takes writes: promote {site} without {_FORCE}, "
+            t"which loses nothing"
         )
     if not _can_elect(newest, positions):
         return False
     if has_begun and newest.primary_site == site:
         return True
-    raise MembershipRefused("a majority of the voters answers and is electing a leader: try again without --force")
+    raise MembershipRefused(t"a majority of the voters answers and is electing a leader: try again without {_FORCE}")
 
 
 def _check_present(newest: Configuration, site: str, chosen_id: str, fit_ids: list[str]) -> None:

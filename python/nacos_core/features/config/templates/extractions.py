@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message, Parameter
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PublishConfig
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 _RETIRED_BYTES_MIN: Final = 4
 """Shorter texts occur in contents by chance."""
 
+_REMEDY: Final = t"repeat the rollback with {Parameter('values', False, query='values=false')}"
+
 
 class Suspect(NamedTuple):
     """A version that lacks references of the latest one."""
@@ -27,14 +30,14 @@ class Suspect(NamedTuple):
     secret_texts: frozenset[str]
     """Of the secrets that it does not refer to."""
 
-    def check(self, remedy: str = "repeat the rollback with --no-values (parameter values=false)") -> None:
+    def check(self, remedy: Message = _REMEDY) -> None:
         """Raise ``ConfigRefused`` if it is plain, or has a secret of its own. Servers call this in a worker thread."""
         event, old = self.event, self.event.config
         if not old.values or hiding.locate(old.text, old.type, event.data_id, self.secret_texts):
             raise ConfigRefused(
-                f"event {event.id} of {event.group}/{event.data_id} lacks references to values that the template has "
-                "got since. Clients would get its old texts, such as a retired password, and no later change of those "
-                f"values. Edit the template instead, or {remedy}"
+                t"event {event.id} of {event.group}/{event.data_id} lacks references to values that the template has "
+                t"got since. Clients would get its old texts, such as a retired password, and no later change of those "
+                t"values. Edit the template instead, or {remedy}"
             )
 
 

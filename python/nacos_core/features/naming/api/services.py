@@ -4,8 +4,8 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
 from nacos_core.features.naming.api.parameters import (
     DELETE_FAILURE,
     SELECTOR,
@@ -133,9 +133,8 @@ class NewService(Parameters):
 def create_service(call: Call, asked: NewService) -> Deferred:
     """Create a service without instances."""
     if find_service(call, asked.service) is not None:
-        raise with_reason(
-            RequestError(400, SERVICE_EXISTS, f"specified service {grouped(asked.service)} already exists!"),
-            "name-taken",
+        raise RequestError(
+            400, SERVICE_EXISTS, refusal("name-taken", f"specified service {grouped(asked.service)} already exists!")
         )
     change = CreateService(
         asked.ephemeral, _cap(asked.protect_threshold or 0.0), asked.metadata or {}, asked.selector or _NO_SELECTOR

@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resources
@@ -24,7 +25,7 @@ from nacos_core.features.changes.review.conflicts import check_schedule
 from nacos_core.features.changes.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.changes.review.merging import check_conditions, merge
 from nacos_core.features.changes.review.resources import ResourceChange
-from nacos_core.features.changes.review.state import PENDING, Keyed, Request, Reviews
+from nacos_core.features.changes.review.state import PENDING, REVIEW, Keyed, Request, Reviews
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.old_data.rules import rules_of
@@ -145,8 +146,8 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         if self.renews:
             if not all(isinstance(each, ConfigEdit) for each in commands):
                 name = state[Reviews].show_id(old.id)
-                text = f"repeat its operation with the option --request {name}, or the parameter reviewId"
-                raise with_reason(CommandRefused(f"{name} was computed from the old state: {text}"), "not-renewable")
+                text = t"repeat its operation with {Parameter('request', name, query='reviewId')}"
+                raise CommandRefused(refusal("not-renewable", t"{name} was computed from the old state: {text}"))
             commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
             check_renewal(state, _with_time(old, self), edits)
         return commands, edits
@@ -176,8 +177,8 @@ class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
         parts = (*find_stored_parts(state, self.change.id), *self.change.parts(state))
         if namespace := find_protected(state, parts, self.exempt_namespaces):
-            remedy = "request it with --review MESSAGE --at TIME, or with review=open and reviewAt"
-            raise CommandRefused(f"namespace {namespace} is protected, so a second person must approve this: {remedy}")
+            remedy = t"request it with {REVIEW} and {Parameter('at', option='--at TIME', query='reviewAt')}"
+            raise CommandRefused(t"namespace {namespace} is protected, so a second person must approve this: {remedy}")
         outcome = self.change.apply(state, index, now_ms)
         if isinstance(outcome, int):
             request = replace(find_request(state, outcome, PENDING), stage="scheduled")

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.review.bases import check_due
 from nacos_core.features.changes.review.commands.shared import (
@@ -65,7 +65,7 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
         request = self._decide(state, "scheduled", now_ms, ("open",))
         if state[Reviews].is_stale(request, is_due=request.at_ms <= now_ms):
             why = state[Reviews].explain_stale(request, f"the base of {state[Reviews].show_id(request.id)}")
-            raise with_reason(CommandRefused(f"{why}: {request.author} must renew it"), "stale", author=request.author)
+            raise CommandRefused(refusal("stale", f"{why}: {request.author} must renew it", author=request.author))
         if request.at_ms > now_ms:
             check_schedule(state, request, now_ms)
         return request
@@ -191,7 +191,7 @@ def _carry_out(state: StateMachine, request: Request, index: int, now_ms: int) -
     try:
         check_due(state, request)
     except CommandRefused as error:
-        return Refusal("refused", str(error))
+        return Refusal.of(error)
     commands = state[Reviews].decode(request)
     if request.at_ms and rules_of(state).builds_on_schedules:
         commands = [rebase(state, each) for each in commands]

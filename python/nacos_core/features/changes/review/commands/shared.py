@@ -64,7 +64,7 @@ def find_refusal(state: StateMachine, commands: list[Command]) -> Refusal | None
     try:
         check_fillings((each for each in edits if isinstance(each, ConfigEdit)), state)
     except CommandRefused as error:
-        return Refusal("refused", str(error))
+        return Refusal.of(error)
     publications = [(*each.key, each.content) for each in commands if isinstance(each, config.PublishConfig)]
     refusal = state.hub.configs.check_quotas(publications)
     return None if refusal is None else Refusal(*refusal)

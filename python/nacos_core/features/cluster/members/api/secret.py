@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import InvalidParameter, NotReady
 from nacos_core.features.cluster.members.secret_status import RETIRE_TOPIC, collect_secrets
 from nacos_core.results.cluster import ClusterSecrets
@@ -33,7 +34,8 @@ async def retire_cluster_secret(call: Call, asked: SecretRetirement) -> ClusterS
         return found
     if lacking and not asked.force:
         raise InvalidParameter(
-            f"this would cut off {lacking}: start each with the new cluster secret first. After a leak, use --force"
+            t"this would cut off {lacking}: start each with the new cluster secret first. "
+            t"After a leak, use {Parameter('force', True)}"
         )
     if any(
         each.node_id == call.context.cluster.node_id and each.address in found.lacking

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
 
+from nacos_core.common.wording import Message, action
 from nacos_core.consensus.membership.requests import Done
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.raft.configuration import Configuration, MembershipChangeError, PromoteSite
@@ -31,6 +32,7 @@ BEGIN_SECONDS: Final = 3.0
 """How long a promotion that is refused is tried again. An election or another change of members is shorter."""
 SURVEY_SECONDS: Final = 1.5
 """A member that has not reported its position by then counts as lost."""
+_LIST: Final = action("cluster list")
 _RETRY_SECONDS: Final = 0.25
 _POLL_SECONDS: Final = 0.02
 
@@ -93,13 +95,11 @@ class SitePromotions:
                 if trio.current_time() < give_up_at:
                     await trio.sleep(_RETRY_SECONDS)
                 elif is_unknown:
-                    raise OutcomeUnknown(
-                        f"the promotion may have begun, see `nacos-core cluster list`: {error}"
-                    ) from None
+                    raise OutcomeUnknown(t"the promotion may have begun, see {_LIST}: {error}") from None
                 else:
                     raise MembershipRefused(self._explain_refusal(site, error)) from None
         _logger.warning("the planned promotion of a site has begun: site=%s", site)
-        await self._wait_for_end(site, "it goes on: see `nacos-core cluster list`")
+        await self._wait_for_end(site, t"it goes on: see {_LIST}")
 
     async def find_successor(self, site: str) -> Successor | None:
         """Return the member with the newest data of a site, if its promotion may be forced; None if it leads."""
@@ -110,10 +110,8 @@ class SitePromotions:
 
     async def force(self, site: str, successor: Successor | None) -> None:
         """Let the result of ``find_successor`` begin a new era. Raise ``OutcomeUnknown`` if that takes too long."""
-        advice = (
-            f"if `nacos-core cluster list` shows no leader, run `nacos-core cluster promote {site} --force` again. An "
-            "interrupted promotion does not go on by itself"
-        )
+        again = action("cluster promote", site, force=True)
+        advice = t"if {_LIST} shows no leader, run {again} again. An interrupted promotion does not go on by itself"
         if successor is not None:
             _logger.warning("forcing the promotion of a site: site=%s node=%s", site, successor.node_id)
             try:
@@ -122,7 +120,7 @@ class SitePromotions:
                 else:
                     await self._cluster.ask(successor.node_id, TakeOver(successor.after_term), 2 * BEGIN_SECONDS)
             except OutcomeUnknown as error:
-                raise OutcomeUnknown(f"{error}: {advice}") from None
+                raise OutcomeUnknown(t"{error}: {advice}") from None
         await self._wait_for_end(site, advice)
 
     @property
@@ -153,12 +151,12 @@ class SitePromotions:
             leading.plan(PromoteSite(site), trio.current_time())
         return Done()
 
-    def _explain_refusal(self, site: str, error: NacosCoreError) -> str:
+    def _explain_refusal(self, site: str, error: NacosCoreError) -> Message:
         if self._replica.leader_id:
-            return str(error)
+            return error
         return (
-            "no leader answers, and a planned promotion needs both sites: repair the link; if the other site is lost, "
-            f"run `nacos-core cluster promote {site} --force`"
+            t"no leader answers, and a planned promotion needs both sites: repair the link; if the other site is lost, "
+            t"run {action('cluster promote', site, force=True)}"
         )
 
     def _has_ended(self, site: str) -> bool:
@@ -169,7 +167,7 @@ class SitePromotions:
         is_leading = self._replica.leader_id in configuration.ids_in(site)
         return is_leading and configuration.primary_site == site and not configuration.is_moving_votes
 
-    async def _wait_for_end(self, site: str, advice: str) -> None:
+    async def _wait_for_end(self, site: str, advice: Message) -> None:
         has_begun = False
         with trio.move_on_after(END_SECONDS):
             while not self._has_ended(site):
@@ -179,7 +177,7 @@ class SitePromotions:
                 has_begun |= primary_site == site
                 await trio.sleep(_POLL_SECONDS)
             return
-        raise OutcomeUnknown(f"the promotion has not ended within {END_SECONDS:g} s; {advice}")
+        raise OutcomeUnknown(t"the promotion has not ended within {END_SECONDS:g} s; {advice}")
 
     def _find_position(self) -> Position:
         log, machine, now = self._raft.log, self._replica.machine, trio.current_time()
@@ -217,8 +215,8 @@ class SitePromotions:
         has_begun = machine.current_term >= term and find_owner(machine.current_term, configuration.sites) == site
         if not has_begun and self._find_position().leader_id not in configuration.ids_in(site):
             raise MembershipRefused(
-                "the members of the site have not voted for the promotion, because they hear a leader again or do not "
-                "reach each other: see `nacos-core cluster list`, and try again"
+                t"the members of the site have not voted for the promotion, because they hear a leader again or do not "
+                t"reach each other: see {_LIST}, and try again"
             )
 
 
