@@ -11,7 +11,7 @@ import pytest
 from dotenv import dotenv_values
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
-from nacos_core.client import documents
+from nacos_core.client.building import choose_format
 from nacos_core.integrations.pydantic import ConfigSource
 from support.patience import wait_until
 from support.settings import LIBRARIES, build, declare, refuse
@@ -47,7 +47,7 @@ def test_mapping_equals_that_of_python_dotenv(content, monkeypatch, caplog):
     [("app.env", "text", "env"), (".env", "text", "env"), (".env.prod", "text", "env"), ("app", "env", "env")],
 )
 def test_name_or_type_selects_the_format(data_id, type, format):
-    assert documents.choose_format(data_id, type) == format
+    assert choose_format(data_id, type) == format
 
 
 @dataclass

@@ -18,8 +18,10 @@ from pydantic_settings import BaseSettings
 import nacos_core
 import nacos_core.testing
 from nacos_core import InvalidSettings, SettingsError
-from nacos_core.client import documents, environment
-from nacos_core.client.binding.budget import Budget
+from nacos_core.client import environment
+from nacos_core.formats.binding import documents
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Unbindable
 from nacos_core.integrations.pydantic import ConfigSource
 from support import stopped
 from support.patience import PATIENCE_S, wait_until
@@ -136,7 +138,7 @@ def test_all_formats_give_the_same_settings(server, client, name, content) -> No
     ids=lambda value: value[:12].encode("unicode_escape").decode(),
 )
 def test_unusable_content_is_an_error_of_one_type(format, content) -> None:
-    with pytest.raises(InvalidSettings):
+    with pytest.raises(Unbindable):
         documents.parse(content, format, Budget())
 
 
@@ -150,7 +152,7 @@ def test_unusable_content_is_an_error_of_one_type(format, content) -> None:
     ],
 )
 def test_repeated_yaml_key_is_refused_with_its_line(content, line) -> None:
-    with pytest.raises(InvalidSettings, match=rf"is repeated, at line {line},"):
+    with pytest.raises(Unbindable, match=rf"is repeated, at line {line},"):
         documents.parse(content, "yaml", Budget())
 
 
@@ -164,7 +166,7 @@ def test_merged_yaml_key_may_be_overridden() -> None:
     [("toml", "[s3cret]\n[s3cret]"), ("yaml", "s3cret: 1\ns3cret: 2"), ("yaml", "a: !!bool s3cret")],
 )
 def test_syntax_error_quotes_nothing(format, content) -> None:
-    with pytest.raises(InvalidSettings) as caught:
+    with pytest.raises(Unbindable) as caught:
         documents.parse(content, format, Budget())
     assert "s3cret" not in str(caught.value)
 

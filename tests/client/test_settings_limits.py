@@ -11,7 +11,7 @@ import pydantic
 import pytest
 from pydantic_settings import BaseSettings
 
-from nacos_core.client.binding import budget
+from nacos_core.formats.binding import budget
 from support.settings import build, declare, refuse
 from support.work import within_steps
 

@@ -7,11 +7,12 @@ from typing import NamedTuple
 
 import pytest
 
-from nacos_core.client import documents
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.errors import InvalidSettings
+from nacos_core.client.building import choose_format
 from nacos_core.container import documents as container
 from nacos_core.errors import SettingsError
+from nacos_core.formats.binding import documents
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Unbindable
 from nacos_core.formats.bracket_reader import read_json
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.keys.outline import Uncertain
@@ -100,7 +101,7 @@ def test_validation_tolerates_nothing(case):
 @every_case
 def test_typed_settings_tolerate_other_parsers(case):
     found = None
-    with suppress(InvalidSettings):
+    with suppress(Unbindable):
         (properties,) = documents.parse(case.text, case.format, Budget())
         (found,) = (each.value.text for each in properties if each.steps[0].name == "pwd")
     assert found == expect(case, OTHER_PARSERS)
@@ -154,4 +155,4 @@ def test_tree_has_the_place_of_the_key_at_each_tolerance(name, tolerance):
     ],
 )
 def test_only_typed_settings_prefer_the_extension_to_a_type(data_id, type, for_servers, for_settings):
-    assert (format_of(data_id, type), documents.choose_format(data_id, type)) == (for_servers, for_settings)
+    assert (format_of(data_id, type), choose_format(data_id, type)) == (for_servers, for_settings)

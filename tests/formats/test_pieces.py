@@ -7,9 +7,9 @@ from collections import Counter
 import msgspec
 import pytest
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.documents import parse
 from nacos_core.formats import pieces, yaml_native, yaml_syntax
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.documents import parse
 from nacos_core.formats.keys import content, focus, key_process, messages
 from nacos_core.formats.masking.hiding import hide, hide_pair
 from nacos_core.formats.masking.secret_values import read_secrets

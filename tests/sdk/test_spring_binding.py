@@ -22,8 +22,8 @@ import pytest
 
 from harness import ClientKind, run
 from java_build import TOOLCHAIN, build_spring
-from nacos_core.client.binding.model import relax
 from nacos_core.client.model import Refusal
+from nacos_core.formats.binding.model import relax
 from spring_contents import generate
 from support.settings import LIBRARIES, build, declare
 

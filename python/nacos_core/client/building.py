@@ -4,23 +4,27 @@ import logging
 import os
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, get_args
 
-from nacos_core.client import documents, reasons
+from nacos_core.client import reasons
 from nacos_core.client.binding import edits
-from nacos_core.client.binding.binder import Binder, Entry, Remark
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import Property, show_steps
-from nacos_core.client.binding.notes import ABOUT_SPRING, Note
-from nacos_core.client.binding.placeholders import Placeholders
-from nacos_core.client.binding.profiles import Profiles, has_import, is_directive
-from nacos_core.client.binding.shapes import Record, Shapes
+from nacos_core.client.binding.classes import Shapes
 from nacos_core.client.binding.validation import make_validator, remove_options
-from nacos_core.client.binding.variables import VariableNames
 from nacos_core.client.errors import InvalidSettings
-from nacos_core.client.model import Config, Layers, Refusal
+from nacos_core.client.model import Config, Format, Layers, Refusal
 from nacos_core.errors import SettingsError
+from nacos_core.formats.binding import documents
+from nacos_core.formats.binding.binder import Binder, Entry, Remark
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Property, Unbindable, show_steps
+from nacos_core.formats.binding.notes import ABOUT_SPRING, Note
+from nacos_core.formats.binding.placeholders import Placeholders
+from nacos_core.formats.binding.profiles import Profiles, has_import, is_directive
+from nacos_core.formats.binding.shapes import Record
+from nacos_core.formats.binding.variables import VariableNames
+from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, is_env_name
 
+FORMATS: Final[tuple[str, ...]] = get_args(Format)
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
 _TOO_LARGE: Final = "it is too large for typed settings"
@@ -92,8 +96,8 @@ class Builder[Value]:
         self.optional = {optional} if isinstance(optional, str) else set(optional)
         if unknown := self.optional.difference(self.names):
             raise SettingsError(f"optional names {min(unknown)!r}, which is not among the data ids")
-        if format is not None and format not in documents.FORMATS:
-            raise SettingsError(f"format must be one of {', '.join(documents.FORMATS)}, got {format!r}")
+        if format is not None and format not in FORMATS:
+            raise SettingsError(f"format must be one of {', '.join(FORMATS)}, got {format!r}")
         if isinstance(profiles, str):
             profiles = [each.strip() for each in profiles.split(",") if each.strip()]
         is_list = isinstance(profiles, Collection) and all(isinstance(each, str) for each in profiles)
@@ -105,7 +109,7 @@ class Builder[Value]:
         except (TypeError, NameError) as error:
             raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
         self._validate = make_validator(schema)
-        self._variable_names = VariableNames(declared, self._shapes.root, section)
+        self._variable_names = VariableNames(declared, self._shapes.root, section, os.environ)
         self._schema, self._section, self._format = schema, section, format
         self._spring, self._profiles = spring, profiles
         self._warned: set[_Warning] = set()
@@ -172,7 +176,7 @@ class Builder[Value]:
                 return _refuse(place, f"there is no section {self._section}", f"there is no section {self._section}")
             reason = "a list or a placeholder is invalid"
             document = binder.bind_root(entries, self._shapes.root)
-        except InvalidSettings as error:
+        except Unbindable as error:
             return _refuse(place, error, _TOO_LARGE if budget.is_exceeded else reason)
         except Exception as error:  # such as that of an enum with its own lookup; it must not end the reloading
             return _refuse_for_class(place, error)
@@ -205,12 +209,12 @@ class Builder[Value]:
             reason = "the application needs this configuration"
             return [] if place in self.optional else _refuse(place, "it was removed", reason, layer)
         try:
-            format = self._format or documents.choose_format(config.data_id, config.type)
-        except InvalidSettings as error:
+            format = self._format or choose_format(config.data_id, config.type)
+        except Unbindable as error:
             return _refuse(place, error, "its format is unknown", layer)
         try:
             found = documents.parse(config.text, format, budget, self._variable_names)
-        except InvalidSettings as error:
+        except Unbindable as error:
             return _refuse(
                 place, error, _TOO_LARGE if budget.is_exceeded else reasons.explain_syntax(error, format), layer
             )
@@ -263,6 +267,16 @@ class Builder[Value]:
         for note, names in _group(sorted(warnings, key=lambda each: not each.suggestion)):  # the server cuts the end
             lines[names[1]].append(note.value % names)
         return {place: "; ".join(each) for place, each in lines.items()}
+
+
+def choose_format(data_id: str, type: str) -> str:
+    """Return the format by the extension of the name, or else by the type of the configuration."""
+    format = format_of(data_id, type, name_decides_for=FORMATS)
+    if format in FORMATS:
+        return format
+    if format == DEFAULT_TYPE and is_env_name(data_id):
+        return ENV_TYPE
+    raise Unbindable(f"its format is unknown: give it an extension or a type, or pass format= ({'|'.join(FORMATS)})")
 
 
 def _group(warnings: Iterable[_Warning]) -> Iterator[tuple[Note, tuple[str, ...]]]:

@@ -45,7 +45,7 @@ def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) 
 
 def explain_loss(steps: Iterable[str], declared: Collection[str]) -> str:
     """Return the reason for a field whose key seems to be misspelled now."""
-    from nacos_core.client.binding.model import relax  # commands do without it
+    from nacos_core.formats.binding.model import relax  # commands do without it
 
     names = {relax(each): each for each in declared}
     name = ".".join(each if each in declared else names.get(relax(each), "*") for each in steps)

@@ -1,1 +1,1 @@
-"""Binds the properties of configurations to a class, as Spring Boot does (docs/reference/python.md)."""
+"""The classes of typed settings, which ``formats/binding/`` fills."""

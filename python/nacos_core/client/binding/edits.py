@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from itertools import islice
 from typing import Final
 
-from nacos_core.client.binding.model import Property, is_similar, relax
+from nacos_core.formats.binding.model import Property, is_similar, relax
 
 type Path = tuple[str, ...]
 

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 import msgspec
 
-from nacos_core.client.binding.model import show_name
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.errors import SettingsError
+from nacos_core.formats.binding.model import show_name
 
 _QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_encoding", "import_error")
 """The errors of pydantic whose texts quote the value."""

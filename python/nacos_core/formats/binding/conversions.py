@@ -12,9 +12,9 @@ from enum import Enum, Flag
 from pathlib import PurePath
 from typing import Final
 
-from nacos_core.client.binding.model import Scalar, relax
-from nacos_core.client.binding.notes import Note
-from nacos_core.client.binding.shapes import Single
+from nacos_core.formats.binding.model import Scalar, relax
+from nacos_core.formats.binding.notes import Note
+from nacos_core.formats.binding.shapes import Single
 
 _BOOLEANS: Final = dict.fromkeys(("true", "on", "yes", "1"), True) | dict.fromkeys(("false", "off", "no", "0"), False)
 _INTEGER: Final = re.compile(r"([+-]?)(?:(?:0[xX]|#)([0-9a-fA-F]{1,100})|([0-9]{1,100}))")

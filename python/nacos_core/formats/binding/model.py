@@ -16,6 +16,10 @@ _NOT_ALPHANUMERIC: Final = re.compile(r"[\W_]+")
 type Matching = Literal["exact", "any case", "any spelling"]
 
 
+class Unbindable(ValueError):
+    """A content cannot be read as settings. The message names places, and quotes no value."""
+
+
 class Scalar(NamedTuple):
     """A value without parts. An empty list or mapping is one, too."""
 

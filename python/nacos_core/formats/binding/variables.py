@@ -1,24 +1,24 @@
 """Turns the variables of an env file into names with steps, by the rules of python-dotenv and pydantic-settings."""
 
-import os
 from collections import ChainMap
+from collections.abc import Mapping
 from typing import Any, Final
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import STEPS_COUNT_MAX, Matching, relax
-from nacos_core.client.binding.shapes import Record, Shape
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import STEPS_COUNT_MAX, Matching, relax
+from nacos_core.formats.binding.shapes import Record, Shape
 
 _DELIMITER: Final = "__"
 
 
-def read_variables(text: str, budget: Budget) -> dict[str, str | None]:
+def read_variables(text: str, environment: Mapping[str, str], budget: Budget) -> dict[str, str | None]:
     """Return the same as ``dotenv_values``, within a budget: each line can double the length of a value."""
     from dotenv.variables import parse_variables  # only for this format
 
     from nacos_core.formats.env_files import read_assignments
 
     found: dict[str, str | None] = {}
-    known = ChainMap[str, str | None](found, dict(os.environ))
+    known = ChainMap[str, str | None](found, dict(environment))
     for name, value in read_assignments(text, takes_bare_names=True):
         parts = []
         for atom in parse_variables(value or ""):
@@ -31,7 +31,9 @@ def read_variables(text: str, budget: Budget) -> dict[str, str | None]:
 class VariableNames:
     """How a class names its fields in an env file. Only those of pydantic-settings have options."""
 
-    def __init__(self, schema: object, root: Shape, section: str) -> None:
+    def __init__(self, schema: object, root: Shape, section: str, environment: Mapping[str, str]) -> None:
+        self.environment = environment
+        """The values of the variables that a file uses, but does not set."""
         options: dict[str, Any] = getattr(schema, "model_config", {})
         self._is_record = isinstance(root, Record)
         self._is_nested = self._is_record or bool(section)

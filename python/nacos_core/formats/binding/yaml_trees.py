@@ -8,9 +8,9 @@ from typing import Final
 import yaml
 from yaml.resolver import Resolver
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import Scalar
 from nacos_core.formats import spaces
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Scalar
 from nacos_core.formats.parse_errors import Malformed, explain_repeated
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml

@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.conversions import Converter, is_exact, is_text
-from nacos_core.client.binding.model import Property, Scalar, Step, is_similar, relax, show_steps
-from nacos_core.client.binding.notes import Note
-from nacos_core.client.binding.placeholders import Placeholders, has_placeholder
-from nacos_core.client.binding.shapes import (
+from nacos_core.common.suggestions import most_similar
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.conversions import Converter, is_exact, is_text
+from nacos_core.formats.binding.model import Property, Scalar, Step, Unbindable, is_similar, relax, show_steps
+from nacos_core.formats.binding.notes import Note
+from nacos_core.formats.binding.placeholders import Placeholders, has_placeholder
+from nacos_core.formats.binding.shapes import (
     FREE,
     Choice,
     Entries,
@@ -28,8 +29,6 @@ from nacos_core.client.binding.shapes import (
     Spelling,
     unite,
 )
-from nacos_core.client.errors import InvalidSettings
-from nacos_core.common.suggestions import most_similar
 
 _UNSET: Final = object()
 """The field keeps its default."""
@@ -82,10 +81,14 @@ class Remark(NamedTuple):
 
 
 class Binder:
-    """One binding. Lists of entries are in the order of their documents, and never empty."""
+    """One binding. Lists of entries are in the order of their documents, and never empty.
 
-    def __init__(self, placeholders: Placeholders, is_spring: bool, budget: Budget) -> None:
-        self._placeholders, self._is_spring = placeholders, is_spring
+    Args:
+        keeps_types: convert no value whose format has given it a type.
+    """
+
+    def __init__(self, placeholders: Placeholders, is_spring: bool, budget: Budget, keeps_types: bool = False) -> None:
+        self._placeholders, self._is_spring, self._keeps_types = placeholders, is_spring, keeps_types
         self._converter = Converter(is_spring)
         self._budget = budget
         self.remarks: list[Remark] = []
@@ -106,6 +109,8 @@ class Binder:
         return {} if value is _UNSET else value
 
     def _bind(self, entries: list[Entry], shape: Shape) -> object:
+        if self._keeps_types and all(each.is_leaf and each.source.is_typed for each in entries):
+            return self._converter.keep(self._choose(entries).source.value)
         if _has_parts(shape):
             entries = self._decode_json(entries)
         match shape:
@@ -200,7 +205,7 @@ class Binder:
         items = _group_items(children)
         if items is None:
             name = show_steps(children[0].source.steps[: children[0].position])
-            raise InvalidSettings(f"the items of the list {name} must be numbered from [0] without a gap")
+            raise Unbindable(f"the items of the list {name} must be numbered from [0] without a gap")
         return items
 
     def _split_commas(self, entry: Entry) -> list[list[Entry]]:
@@ -213,7 +218,7 @@ class Binder:
             values = [_Resolved.of(each.strip()) for each in value.spring.split(",")] if value.text else []
             if (entry.source.variable or not self._is_spring) and _is_broken_list([each.text for each in values]):
                 form = 'JSON, as in ["a", "b"]' if entry.source.variable else "a list of its format"
-                raise InvalidSettings(f"the list {show_steps(entry.source.steps)} is malformed: write a,b or {form}")
+                raise Unbindable(f"the list {show_steps(entry.source.steps)} is malformed: write a,b or {form}")
         else:
             values = [value]
         return [] if value.is_empty else [[entry._replace(source=entry.source._replace(value=each))] for each in values]
@@ -293,7 +298,7 @@ class Binder:
         """Deal with the names that are no fields."""
         self.unread += entries
         if record.others == "kept":
-            return self._bind_entries(entries, Entries(FREE, FREE))
+            return self._bind_entries(entries, Entries(FREE, record.other_values))
         groups, fields = defaultdict(list), {relax(each): each for each in unset}
         for entry in entries:
             if not entry.source.value.is_empty:
@@ -422,8 +427,8 @@ class Binder:
             return value
         try:
             text, is_complete = self._placeholders.resolve(value.spring_text)
-        except InvalidSettings as error:
-            raise InvalidSettings(f"cannot resolve {show_steps(entry.source.steps)}: {error}") from None
+        except Unbindable as error:
+            raise Unbindable(f"cannot resolve {show_steps(entry.source.steps)}: {error}") from None
         if not is_complete:
             self._remark(Note.UNRESOLVED, entry)
         return Scalar.of(text)

@@ -1,27 +1,24 @@
 """Reads the contents of configurations as documents of properties.
 
-All errors are ``InvalidSettings``. Their messages name places, and never quote a content, which may hold secrets.
+All errors are ``Unbindable``. Their messages name places, and never quote a content, which may hold secrets.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
-from typing import Final, get_args
+from typing import Final
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
-from nacos_core.client.binding.shapes import FREE
-from nacos_core.client.binding.variables import VariableNames, read_variables
-from nacos_core.client.errors import InvalidSettings
-from nacos_core.client.model import Format
 from nacos_core.formats import spaces
-from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, is_env_name
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, Unbindable, split_name
+from nacos_core.formats.binding.shapes import FREE
+from nacos_core.formats.binding.variables import VariableNames, read_variables
+from nacos_core.formats.content_types import ENV_TYPE
 from nacos_core.formats.documents import load_json, load_toml
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import Entry, read_entries
 
 type Document = list[Property]
 
-FORMATS: Final[tuple[str, ...]] = get_args(Format)
 _PARSER_WORK: Final[dict[str, dict[str, float]]] = {
     "env": {"": 0.05, "\r\n": 25, "\\": 2},
     "json": {"": 0.01, ",[{": 2},
@@ -30,18 +27,6 @@ _PARSER_WORK: Final[dict[str, dict[str, float]]] = {
     "yaml": {"": 0.4, "\n\\": 4, " \t'": 2},
 }
 """By format: the work of its parser for each character (``""``), and in addition for each of certain ones."""
-
-
-def choose_format(data_id: str, type: str) -> str:
-    """Return the format by the extension of the name, or else by the type of the configuration."""
-    format = format_of(data_id, type, name_decides_for=FORMATS)
-    if format in FORMATS:
-        return format
-    if format == DEFAULT_TYPE and is_env_name(data_id):
-        return ENV_TYPE
-    raise InvalidSettings(
-        f"its format is unknown: give it an extension or a type, or pass format= ({'|'.join(FORMATS)})"
-    )
 
 
 def parse(text: str, format: str, budget: Budget, names: VariableNames | None = None) -> list[Document]:
@@ -54,21 +39,21 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
                 raise Malformed.within(text, at, spaces.PROBLEM)
             return _collect(map(_list_properties, read_entries(text)), budget)
         if format == ENV_TYPE:
-            return _collect([_list_variables(text, names or VariableNames(dict, FREE, ""), budget)], budget)
+            return _collect([_list_variables(text, names or VariableNames(dict, FREE, "", {}), budget)], budget)
         parsers: dict[str, Callable[[str], list[object]]]
         parsers = {"yaml": partial(_parse_yaml, budget=budget), "json": _parse_json, "toml": _parse_toml}
         roots = parsers[format](text)
         if roots and not any(isinstance(each, dict) for each in roots):
-            raise InvalidSettings("it must contain names with values, not a single value or a list")
+            raise Unbindable("it must contain names with values, not a single value or a list")
         named = [each if isinstance(each, dict) else {"document": each} for each in roots]  # as in Spring
         split = cache(_split_key)  # the items of a long list have the same keys
         return _collect((_flatten((), each, split) for each in named if each), budget)
-    except InvalidSettings:
+    except Unbindable:
         raise
     except Malformed as error:
-        raise InvalidSettings(f"it is not valid {format.upper()}: {spaces.add_hint(str(error), text)}") from None
+        raise Unbindable(f"it is not valid {format.upper()}: {spaces.add_hint(str(error), text)}") from None
     except ValueError, OverflowError, RecursionError:
-        raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
+        raise Unbindable(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
 
 
 def _pay_parser(text: str, format: str, budget: Budget) -> None:
@@ -97,7 +82,7 @@ def _estimate_work(property: Property) -> float:
 
 
 def _parse_yaml(text: str, budget: Budget) -> list[object]:
-    from nacos_core.client.binding import yaml_trees  # PyYAML takes long to import
+    from nacos_core.formats.binding import yaml_trees  # PyYAML takes long to import
 
     return yaml_trees.read(text, budget)
 
@@ -122,7 +107,7 @@ def _list_properties(entries: list[Entry]) -> Iterator[Property]:
 
 
 def _list_variables(text: str, names: VariableNames, budget: Budget) -> Iterator[Property]:
-    for name, value in read_variables(text, budget).items():
+    for name, value in read_variables(text, names.environment, budget).items():
         if steps := _limit(tuple(Step(each, key=Scalar.of(each)) for each in names.split(name, value))):
             if value is None or value == names.none_text:
                 yield Property(steps, _to_scalar(None), variable=names.matching)
@@ -173,7 +158,7 @@ def _split_key(written: object) -> list[Step]:
 
 def _limit(steps: tuple[Step, ...]) -> tuple[Step, ...]:
     if len(steps) > STEPS_COUNT_MAX:
-        raise InvalidSettings(f"it has a name with more than {STEPS_COUNT_MAX} levels")
+        raise Unbindable(f"it has a name with more than {STEPS_COUNT_MAX} levels")
     return steps
 
 

@@ -5,9 +5,8 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import Property, Scalar, relax, split_name
-from nacos_core.client.errors import InvalidSettings
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Property, Scalar, Unbindable, relax, split_name
 
 DEPTH_MAX: Final = 50
 CHARACTERS_MAX: Final = 16 * 1024 * 1024
@@ -33,7 +32,7 @@ class Placeholders:
         """Return a text with its placeholders replaced, and whether all have a value. The others stay, as in Spring.
 
         Raises:
-            InvalidSettings: they refer to each other in a circle, or exceed a limit.
+            Unbindable: they refer to each other in a circle, or exceed a limit.
         """
         self._is_complete = True
         self._open.clear()
@@ -43,7 +42,7 @@ class Placeholders:
         if "${" not in text:
             return self._count(text)
         if depth > DEPTH_MAX:
-            raise InvalidSettings(f"its placeholders are nested in more than {DEPTH_MAX} levels")
+            raise Unbindable(f"its placeholders are nested in more than {DEPTH_MAX} levels")
         self._pay_for_scan(text)
         ends, parts, position = _pair_braces(text), [], 0
         while (start := text.find("${", position)) >= 0:
@@ -65,7 +64,7 @@ class Placeholders:
     def _count(self, text: str) -> str:
         self._characters_count += len(text)
         if self._characters_count > CHARACTERS_MAX:
-            raise InvalidSettings(f"its placeholders expand to more than {CHARACTERS_MAX:,} characters")
+            raise Unbindable(f"its placeholders expand to more than {CHARACTERS_MAX:,} characters")
         return text
 
     def _replace(self, body: str, depth: int) -> str:
@@ -84,7 +83,7 @@ class Placeholders:
     def _look_up(self, name: str, depth: int) -> str | None:
         if name not in self._resolved:
             if name in self._open:
-                raise InvalidSettings("its placeholders refer to each other in a circle")
+                raise Unbindable("its placeholders refer to each other in a circle")
             was_complete, self._is_complete = self._is_complete, True
             self._open.add(name)
             text = self._find(name)

@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, combinations
 from typing import Final
 
-from nacos_core.client.binding.budget import Budget
-from nacos_core.client.binding.model import Property, relax
-from nacos_core.client.binding.placeholders import Placeholders
-from nacos_core.client.errors import InvalidSettings
+from nacos_core.formats.binding.budget import Budget
+from nacos_core.formats.binding.model import Property, Unbindable, relax
+from nacos_core.formats.binding.placeholders import Placeholders
 
 _ON_PROFILE: Final = ("spring", "config", "activate", "onprofile")
 _ON_PLATFORM: Final = ("spring", "config", "activate", "oncloudplatform")
@@ -25,6 +25,8 @@ _PLATFORMS: Final = {
 """The variables by which Spring recognizes each platform."""
 _MALFORMED: Final = "a document has a malformed expression of profiles; & and | together need parentheses"
 _DEPTH_MAX: Final = 50
+_COMBINED_COUNT_MAX: Final = 3
+"""Profiles that are tried together to find those for which a document is meant."""
 
 
 class Profiles:
@@ -43,6 +45,8 @@ class Profiles:
         self._documents = [_select_spring(each) for each in documents]
         budget.spend(sum(15 + 50 * len(each) for each in self._documents))
         general = [number for number, each in enumerate(self._documents) if not _has_condition(each)]
+        self.general_numbers = general
+        """The places of the documents without a condition."""
         self._general = [self._documents[number] for number in general]
         self._placeholders = Placeholders([documents[number] for number in general], environment, budget)
         self._environment, self._given, self._budget = environment, given, budget
@@ -54,13 +58,32 @@ class Profiles:
         for document in self._general:
             names += self._split(_find_texts(document, (*_PROFILES, "include")))
         self.is_default = not names and self._given is None
-        rest, active = names or self._read(*_PROFILES, "default") or ["default"], set()
+        return _add_members(names or self._read(*_PROFILES, "default") or ["default"], self._read_groups())
+
+    def list_choices(self) -> dict[int, list[int]]:
+        """Return the places of the documents that apply together with each conditional one, by its number from 1."""
+        choices: dict[tuple[int, ...], int] = {}
+        for place, document in enumerate(self._documents):
+            if _has_condition(document):
+                platform = relax(next(iter(self._split(_find_texts(document, _ON_PLATFORM))), self._find_platform()))
+                found = (each for each in self._suggest(document) if self._applies(document, each, platform))
+                if (active := next(found, None)) is not None:
+                    chosen = (at for at, each in enumerate(self._documents) if self._applies(each, active, platform))
+                    choices.setdefault(tuple(chosen), place + 1)
+                else:
+                    choices[tuple(sorted([*self.general_numbers, place]))] = place + 1
+        return {number: list(chosen) for chosen, number in choices.items()}
+
+    def _suggest(self, document: Sequence[Property]) -> Iterator[set[str]]:
+        """Yield the profiles with which a document may be meant: those of the content, a group, or its own ones."""
+        yield self._find_active()
         groups = self._read_groups()
-        while rest:
-            if (name := rest.pop()) not in active:
-                active.add(name)
-                rest += groups.get(name, ())
-        return active
+        included = [name for each in self._general for name in self._split(_find_texts(each, (*_PROFILES, "include")))]
+        expressions = self._split([*_find_texts(document, _ON_PROFILE), *_find_texts(document, _PROFILES)])
+        names = sorted({it.strip() for each in expressions for it in re.split(r"[()&|!]", each)} - {""})
+        own = (each for count in range(_COMBINED_COUNT_MAX + 1) for each in combinations(names, count))
+        for each in chain(zip(groups), own):
+            yield _add_members([*each, *included], groups)
 
     def choose(self) -> list[bool]:
         """Return for each document whether it applies."""
@@ -109,6 +132,15 @@ class Profiles:
         return [each for each in items if each]
 
 
+def _add_members(names: list[str], groups: Mapping[str, list[str]]) -> set[str]:
+    rest, active = list(names), set()
+    while rest:
+        if (name := rest.pop()) not in active:
+            active.add(name)
+            rest += groups.get(name, ())
+    return active
+
+
 def matches(expression: str, active: set[str]) -> bool:
     """Evaluate an expression such as ``prod & (eu | !us)``."""
     tokens = (each.strip() for each in re.split(r"([()&|!])", expression))
@@ -125,13 +157,13 @@ def _evaluate(tokens: Iterator[str], active: set[str], depth: int) -> bool:
         elif token in ("&", "|"):
             operators.add(token)
         elif depth > _DEPTH_MAX:
-            raise InvalidSettings(_MALFORMED)
+            raise Unbindable(_MALFORMED)
         else:
             result = _evaluate(tokens, active, depth + 1) if token == "(" else token in active
             results.append(result != is_negated)
             is_negated = False
     if not results or is_negated or len(operators) > 1:
-        raise InvalidSettings(_MALFORMED)
+        raise Unbindable(_MALFORMED)
     return all(results) if "&" in operators else any(results)
 
 
