@@ -39,6 +39,7 @@ OUTSIDE_PLATFORMS = [path for path in sorted(SOURCE.rglob("*.py")) if path.paren
 IMPURE_IN_FEATURES = {"api", "tasks", "feature"}
 FORBIDDEN = {"trio", "socket", "time", "random", "secrets", "os", "threading", "asyncio", "pathlib", "datetime"}
 FORBIDDEN |= {"uuid", "select", "subprocess"}
+PURE_TYPES = {"pathlib.PurePath", "datetime.time", "datetime.timedelta"}
 
 
 @cache
@@ -180,7 +181,11 @@ def test_rules_use_no_trio_no_io_and_no_clock() -> None:
     paths = list(filter(is_pure, SOURCE.rglob("*.py")))
     assert len(paths) > 100
     for path in paths:
-        assert not {name.split(".")[0] for name in imports(path)} & FORBIDDEN, path
+        used = {name.split(".")[0] for name in imports(path)}
+        for node in nodes_of(path):
+            if isinstance(node, ast.ImportFrom) and {f"{node.module}.{it.name}" for it in node.names} <= PURE_TYPES:
+                used.discard(node.module)
+        assert not used & FORBIDDEN, path
         for node in nodes_of(path):
             if isinstance(node, ast.ImportFrom) and node.module == "nacos_core.system.clock":
                 assert {alias.name for alias in node.names} <= {"WallClock", "timestamp"}, path
