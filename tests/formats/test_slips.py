@@ -14,12 +14,9 @@ from nacos_core.formats.validation.slips import find_slip
         ("yaml", "", "shop:\n\xa0\xa0pool: 50\n", "line 2 has a no-break"),
         ("yaml", "a: x\xa0\n", "a: x\xa0\nshop:\n\u3000pool: 50\n", "line 3 has a no-break"),
         ("properties", "", "a=1\npool\xa0=\xa050\n", "line 2 has a no-break"),
-        ("yaml", "a: 1\n", "# a: 1\n", "no keys"),
         ("yaml", "a: 1\n", "Not Found\n", "no keys"),
         ("json", '{"a": 1}', "null\n", "no keys"),
         ("json", "[1]", '"[1]"', "no keys"),
-        ("toml", "a = 1\n", "# a = 1\n", "no keys"),
-        ("properties", "a=1\n", "! a=1\n", "no keys"),
     ],
 )
 def test_slip_is_named(format, old, new, why):
@@ -39,6 +36,10 @@ def test_slip_is_named(format, old, new, why):
         ("yaml", "", "# later\n"),
         ("yaml", "", "price: 5\xa0EUR\nnote: '\xa0'\n#\xa0a\ntext: |\n  \xa0b\n"),
         ("yaml", "a: x\xa0\n", "b: 1\na: x\xa0\n"),
+        ("yaml", "a: 1\n", "---\n# a: 1\n"),
+        ("toml", "a = 1\n", "# a = 1\n"),
+        ("properties", "a=1\n", "! a=1\n"),
+        ("json", "[1]", "// rules\n[1]"),
         ("json", "1", "2"),
         ("json", '{"a": 1}', "\ufeff\n{}"),
         ("xml", "<a>1</a>", "<a/>"),

@@ -22,7 +22,10 @@ def reasons() -> list[str]:
 
 
 def test_contents_are_refused_exactly_if_spring_refuses_them(reasons: list[str]) -> None:
-    assert [(case, why) for case, why in zip(CASES, reasons, strict=True) if bool(why) != bool(case[2])] == []
+    """The exception is a tag before a mapping or a list, which other readers such as ShardingSphere need."""
+    differing = [(case[1], why) for case, why in zip(CASES, reasons, strict=True) if bool(why) != bool(case[2])]
+    assert [(content, why) for content, why in differing if why or not re.search(r"![\w.]+\s+[{[\w-]", content)] == []
+    assert len(differing) == 2
 
 
 def test_every_refusal_names_a_place_and_no_password(reasons: list[str]) -> None:

@@ -1,6 +1,7 @@
 """Reads JSON and TOML into Python values. Libraries do that faster than ``bracket_reader``, but report no places."""
 
 import json
+import re
 import sys
 from collections.abc import Callable
 from itertools import chain
@@ -8,10 +9,23 @@ from typing import Any, Final
 
 import msgspec
 
-from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys, explain_toml
 
 _TOML_DEPTH_MAX: Final = 256
 """Below the limits of the parsers, which differ."""
+_begins_list = re.compile(rb"(?>\s++|//[^\r\n]*+|/\*.*?\*/)*+\[", re.S).match
+_json_part = re.compile(rb'(?>[^"/]++|"(?>[^"\\]++|\\.)*+"?)++|(//[^\r\n]*+|/\*.*?\*/)|/\*.*+', re.S)
+
+
+def blank_rule_comments(content: bytes) -> bytes:
+    """Return JSON with spaces instead of the comments of a list. All lines stay in their places.
+
+    The rule files of Sentinel are lists, and its parser takes comments. Settings are objects, and most of their
+    parsers take none.
+    """
+    if not (b"//" in content or b"/*" in content) or not _begins_list(content):
+        return content
+    return _json_part.sub(lambda found: re.sub(rb"[^\r\n]", b" ", found[1]) if found[1] else found[0], content)
 
 
 def decode_json(content: bytes, type: Any = Any) -> Any:
@@ -26,7 +40,7 @@ def decode_json(content: bytes, type: Any = Any) -> Any:
         raise Malformed("a number is out of range") from None
     except msgspec.DecodeError as error:  # its texts are constant, but count bytes
         problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
-        raise Malformed(f"{problem}, at {describe_offset(content, int(offset))}" if offset else problem) from None
+        raise (explain_offset(content, int(offset), problem) if offset else Malformed(problem)) from None
 
 
 def load_json(text: str, read_float: Callable[[str], object] = float) -> Any:
@@ -63,6 +77,7 @@ def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[st
     raise Malformed(TOO_DEEP)
 
 
-def describe_offset(content: bytes, offset: int) -> str:
-    """Return the line and column of a byte."""
-    return describe_place(content[:offset].decode(errors="ignore"))
+def explain_offset(content: bytes, offset: int, problem: str) -> Malformed:
+    """Return the error for a problem at a byte."""
+    before = content[:offset].decode(errors="ignore")
+    return Malformed.within(before, len(before), problem)

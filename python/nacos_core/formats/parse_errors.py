@@ -28,22 +28,28 @@ _YAML_PROBLEMS: Final = {
 _TOML_KEY_PARTS_MAX: Final = 100
 _TOML_NAME: Final = r"""(?:[\w\-]++|"[^"\n]*+"|'[^'\n]*+')"""
 _LONG_TOML_KEY: Final = rf"""(?<![\w\-.'"])(?:{_TOML_NAME}[ \t]*+\.[ \t]*+){{{_TOML_KEY_PARTS_MAX}}}"""
-_TOML_ERROR: Final = re.compile(r"(Expected .*|[A-Za-z ]*).*? \(at (?:(line \d+, column \d+)|end of document)\)", re.S)
+_TOML_ERROR: Final = re.compile(
+    r"(Expected .*|[A-Za-z ]*).*? \(at (?:(line (\d+), column \d+)|end of document)\)", re.S
+)
 """Only texts that begin with ``Expected`` quote nothing of the content."""
 
 
 class Malformed(ValueError):
-    """A content is not of its type. The message quotes nothing of it."""
+    """A content is not of its type. The message quotes nothing of it. ``line`` counts from 1, and is 0 if unknown."""
+
+    def __init__(self, message: str, line: int = 0) -> None:
+        super().__init__(message)
+        self.line = line
 
     @classmethod
     def at(cls, mark: yaml.Mark | yaml._yaml.Mark, problem: str) -> Malformed:
         """Return the error for a problem at a place in YAML."""
-        return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}")
+        return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}", mark.line + 1)
 
     @classmethod
     def within(cls, text: str, at: int, problem: str) -> Malformed:
         """Return the error for a problem at a position of a text."""
-        return cls(f"{problem}, at {describe_place(text[:at])}")
+        return cls(f"{problem}, at {describe_place(text[:at])}", _find_last_line(text[:at]))
 
 
 def describe_place(before: str) -> str:
@@ -82,4 +88,4 @@ def explain_toml(error: ValueError, text: str) -> Malformed:
     if found is None:
         return Malformed("a value is out of range")
     problem = found[1].strip().replace("Cannot declare", "A table is there twice")
-    return Malformed(f"{problem}, at {found[2] or describe_place(text)}")
+    return Malformed(f"{problem}, at {found[2] or describe_place(text)}", int(found[3] or 0))

@@ -18,6 +18,7 @@ _IMPLICIT_TYPES: Final = re.compile(
 )
 """The types of values without quotes. Spring keeps dates as text."""
 _IMPLICIT_CHARACTERS_MAX: Final = 1024
+_is_own_tag = re.compile(rf"!.+|{re.escape(TAG_PREFIX)}\w++(?>\.[\w$]++)++").fullmatch
 
 
 def is_merge(key: Node) -> bool:
@@ -25,12 +26,18 @@ def is_merge(key: Node) -> bool:
     return (key.text == "<<" or bool(key.tag)) and type_of(key) == "merge"
 
 
+def has_own_tag(node: Node) -> bool:
+    """Return whether a mapping or list names a class of its reader, as ``!SHARDING`` and ``!!org.shop.Rule`` do.
+
+    Before a scalar, such a tag is more likely the start of a password without quotes.
+    """
+    return bool(node.tag) and node.kind != "scalar" and _is_own_tag(node.tag) is not None
+
+
 def type_of(node: Node) -> str:
-    """Return a type such as ``str``, ``int`` or ``map``. A tag that YAML does not define begins with ``!``."""
-    if node.tag.startswith(TAG_PREFIX):
-        return node.tag.removeprefix(TAG_PREFIX)
-    if node.tag not in ("", "!"):
-        return f"!{node.tag}"
+    """Return a type such as ``str``, ``int`` or ``map``. A scalar's tag that YAML does not define begins with ``!``."""
+    if node.tag not in ("", "!") and not has_own_tag(node):
+        return node.tag.removeprefix(TAG_PREFIX) if node.tag.startswith(TAG_PREFIX) else f"!{node.tag}"
     if node.kind != "scalar":
         return "map" if node.kind == "mapping" else "seq"
     # For SnakeYAML a lone ``!`` makes the text decide even within quotes, although the standard says the opposite.

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
-from nacos_core.formats.documents import decode_json, describe_offset, load_toml
+from nacos_core.formats.documents import blank_rule_comments, decode_json, explain_offset, load_toml
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.formats.spaces import add_hint
 from nacos_core.formats.validation.property_rules import find_malformed_escape
@@ -123,6 +123,7 @@ def _cut(text: str) -> str:
 
 
 def _check_json(content: bytes) -> None:
+    content = blank_rule_comments(content)
     decode_json(content, msgspec.Raw)  # parses everything without creating objects
     _check_names(content)
 
@@ -147,18 +148,19 @@ def _check_xml(content: bytes) -> None:
 
     def refuse_entity(*_: object) -> None:
         # Nested entities can expand to more than any memory can hold.
-        raise Malformed(f"it declares an entity, at line {parser.CurrentLineNumber}")
+        raise Malformed(f"it declares an entity, at line {parser.CurrentLineNumber}", parser.CurrentLineNumber)
 
     parser.EntityDeclHandler = refuse_entity
     try:
         parser.Parse(content, True)
     except expat.ExpatError as error:
-        raise Malformed(f"{expat.ErrorString(error.code)}, at line {error.lineno}, column {error.offset + 1}") from None
+        problem = f"{expat.ErrorString(error.code)}, at line {error.lineno}, column {error.offset + 1}"
+        raise Malformed(problem, error.lineno) from None
 
 
 def _check_properties(content: bytes) -> None:
     if (offset := find_malformed_escape(content)) is not None:
-        raise Malformed(f"\\u must be followed by four hexadecimal digits, at {describe_offset(content, offset)}")
+        raise explain_offset(content, offset, "\\u must be followed by four hexadecimal digits")
 
 
 def _extend_timer(content: bytes) -> AbstractContextManager[None]:
@@ -174,6 +176,7 @@ def _check_yaml(content: bytes) -> None:
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
+    content = blank_rule_comments(content)
     value = decode_json(content)
     _check_names(content)
     return [value]
@@ -278,6 +281,17 @@ def find_verdict(type: str, schema: str, content: bytes, mask: str = "") -> tupl
         return "unknown", "it takes too much memory"
     except ValueError:  # its text may quote the content
         return "content", "it has a number or a nesting that the validation does not support"
+
+
+def find_faulty_line(type: str, content: bytes) -> int | None:
+    """Return the line at which a content stops parsing: 0 if that is unknown, and None if it parses."""
+    try:
+        _CHECKERS[type](content)
+    except Malformed as error:
+        return error.line
+    except RecursionError, ValueError:
+        return 0
+    return None
 
 
 def _read(stream: BinaryIO) -> bytes | None:

@@ -8,11 +8,11 @@ from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.validation import yaml_rules
 
 _SIGNS_OF_KEYS: Final = {
-    "json": re.compile(r"\A[\s\ufeff]*[{\[]"),
-    "properties": re.compile(r"^[ \t]*[^\s#!]", re.MULTILINE),
-    "toml": re.compile(r"^[ \t]*[^\s#]", re.MULTILINE),
+    "json": re.compile(r"\A[\s\ufeff]*[{\[/]"),
     "yaml": re.compile(r"^[^#\n]*?(?::(?:\s|\Z)|- |[{\[])", re.MULTILINE),
 }
+_has_text = re.compile(r"^[ \t\ufeff]*+(?!---)[^\s#]", re.MULTILINE).search
+"""A file of comments is the way to empty a configuration, because servers refuse a blank one."""
 _ODD_COUNT_MAX: Final = 100
 _JOINED: Final = re.compile(r"^[ \t]*+(?!jdbc:|r2dbc:|classpath)([A-Za-z_][\w.-]*+[:=])[^\s/=]", re.MULTILINE)
 """A line that begins like ``url:jdbc`` or ``pool=5``, and not like an address or the end of Base64."""
@@ -27,7 +27,8 @@ def find_slip(format: str, old: str, new: str) -> str:
         if line := min((number for text, number in odd.items() if text not in known), default=0):
             return f"line {line} has a no-break or wide space, which becomes a part of a key or value"
     sign = _SIGNS_OF_KEYS.get(format)
-    return "it has no keys any more" if sign and sign.search(old) and not sign.search(new) else ""
+    has_lost_keys = sign and sign.search(old) and not sign.search(new)
+    return "it has no keys any more" if has_lost_keys and _has_text(new) else ""
 
 
 def _list_odd_lines(format: str, text: str) -> dict[str, int]:

@@ -17,7 +17,7 @@ from nacos_core.formats.parse_errors import Malformed, explain_repeated
 from nacos_core.formats.pieces import cut
 from nacos_core.formats.tree import Node, Tolerance
 from nacos_core.formats.yaml_reader import read_yaml
-from nacos_core.formats.yaml_types import is_merge, type_of
+from nacos_core.formats.yaml_types import has_own_tag, is_merge, type_of
 
 _UNKNOWN_TAG: Final = "unknown tag; put a value that begins with ! in quotes"
 _OTHER_TYPE: Final = "the value does not fit its type; put a text in quotes"
@@ -125,7 +125,7 @@ class _Document:
 
     def flatten(self, node: Node, *, is_in_list: bool) -> None:
         """Check that the keys of a built node can become the names of properties."""
-        if not node.children or (node, is_in_list) in self._flattened:
+        if not node.children or (node, is_in_list) in self._flattened or has_own_tag(node):  # that is not for Spring
             return
         self._flattened.add((node, is_in_list))
         match type_of(node):

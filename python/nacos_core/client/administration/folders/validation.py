@@ -5,6 +5,7 @@ from io import BytesIO
 
 from nacos_core.client.threads import run_sync
 from nacos_core.formats.validation import schema_protocol as protocol
+from nacos_core.formats.validation.inherited import is_inherited
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.system.helper_programs import NoInterpreter
@@ -17,6 +18,13 @@ async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, Valid
         results += await _check(subjects[len(results) :])
     found = [(subject, *result) for subject, result in zip(subjects, results, strict=True)]
     return [each for each in found if each[1] is not ValidationResult.FITS]
+
+
+async def has_only_old_faults(type: str, old: str, new: str) -> bool:
+    """Return whether a content that does not parse adds no fault to the one that it replaces."""
+    if not (old and await find_syntax_error(type, old)):
+        return False
+    return old == new or await run_sync(is_inherited, type, old.encode(), new.encode(), abandon_on_cancel=True)
 
 
 async def find_syntax_error(type: str, content: str) -> str:

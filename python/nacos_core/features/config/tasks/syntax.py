@@ -1,4 +1,4 @@
-"""Objects to contents that do not parse or have lost their keys, whatever ``--config-validation`` says.
+"""Objects to new faults of syntax and to lost keys, whatever ``--config-validation`` says.
 
 A running application often ignores such a version and stays healthy. Its next start fails.
 """
@@ -19,10 +19,11 @@ from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentV
 from nacos_core.features.values.filling import Filler
 from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
+from nacos_core.formats.validation.inherited import is_inherited
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.formats.validation.slips import find_slip
-from nacos_core.server.authorization import may_view
+from nacos_core.server.authorization import may, may_view
 from nacos_core.server.context import Context, Request
 
 
@@ -31,9 +32,9 @@ class _Planned(NamedTuple):
 
     subject: Subject
     precedent: bytes | None
-    """The present content, if the new one may be as invalid as that: only the name suggests their syntax."""
+    """The present content, if the new one may be invalid in any way as well: only the name suggests their syntax."""
     seen: bytes
-    """The present content if the writer may view it; otherwise empty."""
+    """The present content if it has this format and the writer may see it; otherwise empty. Its faults may stay."""
 
 
 class SyntaxCheck:
@@ -54,7 +55,10 @@ class SyntaxCheck:
         except CommandRefused:
             return  # so it is when it is applied
         # Otherwise the answer would confirm a guess of the content.
-        known = old if not new.is_template and may_view(self._context, self._request, edit.key) else None
+        may_see = may(self._context, self._request, "r", "config", edit.key) or (
+            not new.is_template and may_view(self._context, self._request, edit.key)
+        )
+        known = old if old and may_see and format_of(edit.data_id, old.type) == format else None
         is_same = known is not None and (known.content, known.type) == (content, new.type)
         if not (is_same or new.encrypted_data_key or len(content) > TYPES[format]):
             subject = Subject(*edit.key, type=format, schema="", content=content, sets_schema=False)
@@ -76,12 +80,21 @@ class SyntaxCheck:
                 remedy = t"try again with a longer {Parameter('timeout_seconds', option='--timeout')}"
                 yield Objection.of("unchecked", text, remedy, "/".join(key), {"why": why})
             elif verdict != ValidationResult.FITS:
-                before = precedent and await self._inspect(replace(subject, content=precedent), deadline)
-                if not before or before[0] != ValidationResult.TYPE:
+                if not await self._was_invalid(subject, precedent, seen, deadline):
                     yield object_to_syntax(key, subject.type, why)
             elif why := await self._find_slip(subject, seen):
                 text = f"applications would miss settings in {subject.data_id}: {why}"
-                yield Objection("loses-keys", text, "correct the content", "/".join(key), {"why": why})
+                yield Objection(
+                    "invalid-syntax", text, "correct the content", "/".join(key), {"kind": "keys", "why": why}
+                )
+
+    async def _was_invalid(self, subject: Subject, precedent: bytes | None, seen: bytes, deadline: float) -> bool:
+        """Return whether the present content has the faults of this one already."""
+        old, new = precedent or seen, subject.content
+        if not old or (await self._inspect(replace(subject, content=old), deadline))[0] != ValidationResult.TYPE:
+            return False
+        compute = self._context.background.compute
+        return bool(precedent) or await compute(len(old) + len(new), is_inherited, subject.type, old, new)
 
     async def _find_slip(self, subject: Subject, seen: bytes) -> str:
         old, new = seen.decode(), subject.content.decode()
