@@ -182,7 +182,7 @@ def test_a_promoted_reference_gets_the_value_of_the_target_in_steps(server):
     assert server.config.get("a.yaml").text == "b: 1"
 
 
-@pytest.mark.confirms("copies-secret")
+@pytest.mark.confirms("plain-secret")
 def test_keys_are_promoted_between_contexts_as_one_change(run, server, locked):
     run(f"login {server.url} --context staging")
     run(f"login {locked.url} --context prod", PASSWORD=PASSWORD)

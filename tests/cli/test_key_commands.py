@@ -45,7 +45,7 @@ def test_reference_is_printed_with_a_note_and_an_alias_as_its_value(server):
 
 
 @pytest.mark.parametrize("value", ["-1", "", "007", "no", "a: b", "#x", "中文", "a\nb\n", "- a", "\x1b[2J"])
-@pytest.mark.confirms("stays-text", "empties")
+@pytest.mark.confirms("type-changes", "empties")
 def test_value_reads_back_as_it_was_given(server, value):
     assert run(f"set a.yaml db.name '{value}' db.new '{value}'").code == 0
     assert run("get a.yaml db.name").out == run("get a.yaml db.new").out == value
@@ -114,7 +114,7 @@ def test_get_followed_by_set_changes_no_byte(server):
     ],
 )
 def test_terminal_asks_before_a_doubtful_write(server, words, answer, line):
-    before = 'version: 1.9\npool: 5\ndebug: "False"\nmin-idle: 1\n'
+    before = 'version: 1.9\npool: 5\ndebug: "flase"\nmin-idle: 1\n'
     server.config.publish("a.yaml", before)
     done, after = type_in(f"config key set a.yaml {words}", f"{answer}\n"), server.config.get("a.yaml").text
     assert ("[y/N" in done.err, done.code) == (answer is not None, 0 if line else 1)
@@ -123,9 +123,9 @@ def test_terminal_asks_before_a_doubtful_write(server, words, answer, line):
 
 def test_script_gets_the_objection_and_no_question(server):
     for options in ("", "--dry-run"):
-        done = run(f"set a.yaml db.pool 1.10 {options}")
+        done = run(f"set a.yaml db.pool 0.12345678901234567891 {options}")
         assert (done.code, "--as text" in done.err, "[y/N" in done.err) == (1, True, False)
-    assert "+  pool: 1.10" in done.out
+    assert "+  pool: 0.12345678901234567891" in done.out
     assert server.config.get("a.yaml").text == CONTENT
 
 

@@ -15,7 +15,7 @@ from support.commands import record_urls
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 
-pytestmark = pytest.mark.confirms("ends-change", "overtaken")
+pytestmark = pytest.mark.confirms("ends-change")
 BROKEN = "a: [1"
 
 

@@ -17,6 +17,7 @@ RECEIPT = {"Nacos-Receipt": "true"}
 KEYS = "debug: true\npool: 5\nversion: 1.9\n"
 BROKEN = "a: [1\nb: 2\n"
 LONG_BROKEN = "".join(f"key{number}: {number}\n" for number in range(2000)) + BROKEN
+MAVEN = KEYS + "name: @project.name@\n"
 REFERRING = "user: shop\npassword: ${{ db.password }}\n"
 SCHEMA = '{"required": ["pool"]}'
 
@@ -99,20 +100,26 @@ def value(code, value_name, text, namespace="public"):
     )
 
 
-def archive(code, contents, others=()):
-    def pack(client):
-        with zipfile.ZipFile("all.zip", "w") as files:
-            for data_id, content in contents.items():
-                files.writestr(f"G/{data_id}", content)
-            for each in others:
-                files.writestr(each, "a: 1\n")
+def pack(contents, others=()):
+    with zipfile.ZipFile("all.zip", "w") as files:
+        for data_id, content in contents.items():
+            files.writestr(f"G/{data_id}", content)
+        for each in others:
+            files.writestr(each, "a: 1\n")
 
+
+def archive(code, contents, others=(), policy="abort"):
     def request(client):
         headers = RECEIPT | {"Content-Type": "application/zip"}
-        return Request(f"{CS}/config/import", {"namespaceId": "public"}, Path("all.zip").read_bytes(), headers)
+        query = {"namespaceId": "public", "policy": policy.upper()}
+        return Request(f"{CS}/config/import", query, Path("all.zip").read_bytes(), headers)
 
     return Write(
-        code, "config import all.zip", lambda it, **terms: it.config.import_archive("all.zip", **terms), request, pack
+        code,
+        f"config import all.zip --policy {policy}",
+        lambda it, **terms: it.config.import_archive("all.zip", policy=policy, **terms),
+        request,
+        lambda it: pack(contents, others),
     )
 
 
@@ -207,6 +214,10 @@ def promotion(code, prepare):
     )
 
 
+def store_broken(client):
+    client.config.publish("k.yaml", MAVEN, type="yaml")
+
+
 def template_in_url(client):
     client.values.set("db.name", "shop")
     client.config.set("t.ini", "[db]\nname = ${{ db.name }}\n", values=True)
@@ -218,8 +229,8 @@ MISTAKES = {
     "one-key-in-steps": whole(
         "replaces-content", "k.yaml", "pool: 5", options="--steps 5,100", steps=[5, 100]
     )._replace(request=None),
-    "relative-path": whole("file-name", "f.yaml", "./good.yaml"),
-    "bare-file-name": whole("file-name", "f.yaml", "good.yaml"),
+    "relative-path": whole("replaces-content", "f.yaml", "./good.yaml"),
+    "bare-file-name": whole("replaces-content", "f.yaml", "good.yaml"),
     "mistyped-namespace": whole("unknown-namespace", "n.yaml", KEYS, "prdo"),
     "value-in-mistyped-namespace": value("unknown-namespace", "pool", "5", "prdo"),
     "broken-yaml": whole("invalid-syntax", "k.yaml", BROKEN),
@@ -232,9 +243,10 @@ MISTAKES = {
         "invalid-syntax", "s.yaml", BROKEN, prepare=lambda it: it.config.publish("s.yaml", KEYS, type="text")
     ),
     "repeated-json-key": whole("invalid-syntax", "a.json", '{"pool": 5, "pool": 50}'),
-    "missing-spaces": whole("loses-keys", "n.yaml", "spring:\n  datasource:\n    url:jdbc:h2:mem\n    username:root\n"),
-    "properties-in-yaml": whole("loses-keys", "k.yaml", "db.url=x\ndb.user=y\n"),
-    "only-comments": whole("loses-keys", "p.properties", "# nothing\n# here\n"),
+    "missing-spaces": whole(
+        "invalid-syntax", "n.yaml", "spring:\n  datasource:\n    url:jdbc:h2:mem\n    username:root\n"
+    ),
+    "properties-in-yaml": whole("invalid-syntax", "k.yaml", "db.url=x\ndb.user=y\n"),
     "merge-conflict": whole("conflict-marks", "p.properties", "<<<<<<< HEAD\na=1\n=======\na=2\n>>>>>>> x\n"),
     "emptied-key": key("empties", "name", "", lambda it: it.keys.set("k.yaml", "name", "shop"))._replace(
         line="config key set k.yaml name ''"
@@ -248,12 +260,16 @@ MISTAKES = {
     "mistyped-switch": key("type-changes", "debug", "flase"),
     "mistyped-number": key("type-changes", "pool", "1O"),
     "mistyped-switch-for-later": key("type-changes", "debug", "flase", is_later=True),
-    "lost-digit": key("loses-digits", "version", "1.10"),
-    "set-back-during-rollout": key("overtaken", "pool", "5", roll_out, has_effect=False),
+    "lost-digit": key("type-changes", "version", "1.10"),
+    "set-back-during-rollout": key("ends-change", "pool", "5", roll_out, has_effect=False),
     "content-during-rollout": whole("ends-change", "k.yaml", KEYS + "a: 1\n", prepare=roll_out),
     "content-before-schedule": whole("ends-change", "k.yaml", KEYS + "a: 1\n", prepare=schedule),
-    "base-of-outdated-schedule": whole("revives-change", "k.yaml", KEYS, prepare=outdate_schedule),
+    "base-of-outdated-schedule": whole("ends-change", "k.yaml", KEYS, prepare=outdate_schedule),
     "plain-password": value("plain-secret", "redis.password", "hunter-two"),
+    "password-added-to-value": value("plain-secret", "url", "redis://:hunter-two@cache")._replace(
+        prepare=lambda it: it.values.set("url", "redis://cache")
+    ),
+    "new-fault-in-broken-file": whole("invalid-syntax", "k.yaml", MAVEN + "word: *x9\n", prepare=store_broken),
     "unfit-value": value("text-unfit", "db.name", "a;b")._replace(prepare=template_in_url),
     "promotion-after-fix": promotion("undoes-change", fix_during_release),
     "import-of-broken-file": archive("invalid-syntax", {"a.yaml": KEYS, "z.yaml": BROKEN}),
@@ -269,13 +285,27 @@ MISTAKES = {
     ),
     "apply-of-plain-cipher": folder("unencrypted", exported_with("configs/cipher-aes-db.yaml", KEYS)),
     "apply-of-unmarked-template": folder("unfilled-reference", exported_with("configs/db.yaml", REFERRING)),
-    "apply-of-backup-file": folder("stray-file", exported_with("configs/k.yaml.orig", KEYS)),
     "apply-of-mistyped-namespace": folder("unknown-namespace", exported_with("namespaces/prdo/configs/k.yaml", KEYS)),
     "apply-outside-of-namespace": folder("other-namespace", exported_with("configs/n.yaml", KEYS), namespace="prod"),
 }
 
 ORDINARY = {
     "new-file": whole("", "n.yaml", KEYS),
+    "only-comments": whole("", "p.properties", "# nothing\n# here\n"),
+    "tagged-rules": whole("", "s.yaml", "rules:\n  - !SHARDING\n    tables: {}\n"),
+    "key-beside-tag": key("", "pool", "6", lambda it: it.config.publish("k.yaml", KEYS + "rules: !OWN [a]\n")),
+    "edit-of-broken-file": whole("", "k.yaml", MAVEN.replace("5", "6"), prepare=store_broken),
+    "key-in-broken-file": key("", "pool", "6", store_broken),
+    "import-over-broken-file": archive("", {"k.yaml": MAVEN.replace("5", "6")}, policy="overwrite")._replace(
+        prepare=lambda it: (
+            pack({"k.yaml": MAVEN.replace("5", "6")}),
+            it.config.publish("k.yaml", MAVEN, group="G", type="yaml"),
+        )
+    ),
+    "apply-over-broken-file": folder(
+        "", lambda it: (store_broken(it), exported_with("configs/k.yaml", MAVEN.replace("5", "6"))(it))
+    ),
+    "commit-as-value": value("", "image.tag", "9fceb02d0ae598e95dc970b74767f19372d61af8"),
     "new-single-line": whole("", "greeting", "hello"),
     "changed-single-line": whole("", "greeting", "world", prepare=lambda it: it.config.publish("greeting", "hello")),
     "changed-single-key": whole("", "o.yaml", "pool: 6", prepare=lambda it: it.config.publish("o.yaml", "pool: 5\n")),
@@ -303,6 +333,10 @@ ORDINARY = {
     "content-beside-release": whole("", "k.yaml", KEYS + "a: 1\n", prepare=release),
     "switch": key("", "debug", "false"),
     "number": key("", "pool", "10"),
+    "price": key("", "pool", "19.90"),
+    "new-price": key("", "price", "19.90"),
+    "placeholder": key("", "pool", "${POOL:5}")._replace(line="config key set k.yaml pool '${POOL:5}'"),
+    "switch-in-quotes": key("", "debug", "false", lambda it: it.config.publish("k.yaml", "debug: 'true'\n")),
     "new-key": key("", "name", "shop"),
     "key-beside-scheduled-key": key("", "pool", "10", lambda it: it.keys.set("k.yaml", "debug", False, at=TOMORROW)),
     "plain-value": value("", "db.host", "10.0.0.5"),

@@ -124,7 +124,7 @@ def test_undo_that_takes_a_configuration_from_its_listeners_needs_a_confirmation
 def test_promotion_of_a_password_needs_a_confirmation(server, client):
     server.config.publish("db.yaml", "host: a\npassword: hunter-two\n", namespace="dev")
     client.config.set("db.yaml", "host: b\n")
-    assert codes_of(lambda: client.config.promote("db.yaml", ["password"], source="dev")) == ["copies-secret"]
+    assert codes_of(lambda: client.config.promote("db.yaml", ["password"], source="dev")) == ["plain-secret"]
     assert client.config.promote("db.yaml", ["host"], source="dev").state == "done"
 
 

@@ -80,7 +80,7 @@ def test_script_needs_force_for_a_mistake(site, write):
 @pytest.mark.sweep(12)
 @rows(MISTAKES, "call")
 def test_python_needs_the_code_of_a_mistake(site, write):
-    with pytest.raises(nacos_core.Objected, match=r"Nothing was written.*force=True") as raised:
+    with pytest.raises(nacos_core.Objected, match=rf'Nothing was written.*force=\["{write.code}"\]') as raised:
         write.call(site.client, force=["cuts-off"])
     assert {each.code for each in raised.value.objections} == {write.code}
     assert all(each.text and each.remedy for each in raised.value.objections)

@@ -82,7 +82,7 @@ async def _object_to_clients(server: AnyServer) -> list[Objection]:
         text = f"{server.admin.servers[0]} does not tell whether it has clients"
     return [
         Objection(
-            "has-clients",
+            "cuts-off",
             f"{text}, and the benchmark takes its capacity and fills its history",
             "measure a spare server",
         )

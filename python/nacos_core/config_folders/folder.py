@@ -55,6 +55,9 @@ _is_ignored = re.compile(
 _is_readme = re.compile(r"(readme|license).*", re.IGNORECASE).fullmatch
 is_notes = re.compile(r"readme(\.(md|txt|rst|adoc))?", re.IGNORECASE).fullmatch
 """Among configurations, such a file is one only if the metadata lists it."""
+is_stray = re.compile(r".+\.(orig|rej|bak)").fullmatch
+"""Git, patch and editors leave such files. The same holds for them, but whoever skips one says so."""
+STRAY_REMEDY: Final = "To publish it, give it an item in .metadata.yml"
 _is_like_metadata = re.compile(r"\.meta(data)?\.ya?ml", re.IGNORECASE).fullmatch
 
 
@@ -88,11 +91,11 @@ class Update(NamedTuple):
 
 
 class SeedFolder:
-    """A folder with start data. It logs the blank files that it skips, unless the caller reports ``blank`` itself."""
+    """A folder with start data. It logs the files that it skips, unless the caller reports ``blank`` and ``stray``."""
 
-    def __init__(self, path: str | os.PathLike[str], *, logs_blank: bool = True) -> None:
+    def __init__(self, path: str | os.PathLike[str], *, logs_skipped: bool = True) -> None:
         self.path = Path(path)
-        self._logs_blank = logs_blank
+        self._logs_skipped = logs_skipped
         self.seeds = Seeds()
         """The current start data."""
         self.paths: dict[Key, Path] = {}
@@ -107,6 +110,8 @@ class SeedFolder:
         """The file with the values of each namespace that has one."""
         self.blank: list[Key] = []
         """Configurations that are skipped, because their files are blank and servers refuse blank contents."""
+        self.stray: list[Path] = []
+        """Files among the configurations that are skipped, because they look like backups."""
         self._latest = self._loaded = _Scan({}, [], [])
         self._texts: dict[Path, str] = {}
         """Contents of configurations, and metadata."""
@@ -162,7 +167,7 @@ class SeedFolder:
         self._loaded = found
         self._mistakes = [*found.mistakes, *self._unreadable.values()]
         services = {key: instances for file in self._services.values() for key, instances in file.items()}
-        known = set(self.blank)
+        known, known_stray = set(self.blank), set(self.stray)
         values = {key: value for file in self._values.values() for key, value in file.items()}
         self.value_paths = {found.files[path].namespace: path for path in self._values}
         self.common = {found.files[path].base: members for path, members in self._members.items()}
@@ -170,8 +175,11 @@ class SeedFolder:
         self.seeds = Seeds(self._join_configs(), services, tuple(dict.fromkeys((*found.namespaces, *members))), values)
         self._mistakes = list(dict.fromkeys(self._mistakes))  # a common file is read for each of its namespaces
         for key in self.blank:
-            if self._logs_blank and key not in known:
+            if self._logs_skipped and key not in known:
                 _logger.warning("%s is blank and is skipped. %s", self.paths[key], BLANK_REMEDY)
+        for path in self.stray:
+            if self._logs_skipped and path not in known_stray:
+                _logger.warning("%s looks like a backup and is skipped. %s", path, STRAY_REMEDY)
 
     def _read(self, path: Path, file: _File) -> None:
         text = _read_text(path)
@@ -195,7 +203,7 @@ class SeedFolder:
             namespaces = [file.namespace] if file.namespace else self.common.get(file.base, [])
             for namespace in namespaces:
                 folders.setdefault((namespace, file.base), {})[path] = text
-        self.paths, self.items, self.bases, self.blank = {}, {}, {}, []
+        self.paths, self.items, self.bases, self.blank, self.stray = {}, {}, {}, [], []
         joined: dict[Key, ArchivedConfig] = {}
         for (namespace, base), texts in folders.items():
             joined |= self._join_folder(namespace, base, texts)
@@ -235,8 +243,10 @@ class SeedFolder:
         found = [(key, metadata, item.get("content")) for key, item in items.items()]
         for path, text in texts.items():
             key = (namespace, self._loaded.files[path].group, path.name)
-            if key[1] and (key in items or not is_notes(path.name)):
+            if key[1] and (key in items or not (is_notes(path.name) or is_stray(path.name))):
                 found.append((key, path, text))
+            elif is_stray(path.name) and path not in self.stray:
+                self.stray.append(path)
         contents = {}
         for key, path, content in found:
             if self.bases.setdefault(key, base) != base or (content is not None and key in self.paths):
@@ -349,7 +359,7 @@ def _scan_namespace(folder: Path, namespace: str, found: _Scan, *, is_root: bool
         elif is_folder and path.name in scanners:
             _scan_each(path, scanners[path.name], found)
         elif is_folder or kind is None:
-            if not _is_readme(path.name) and not (is_root and path.name == EXPORTS_FILE):
+            if not (_is_readme(path.name) or is_stray(path.name)) and not (is_root and path.name == EXPORTS_FILE):
                 found.mistakes.append(_explain_unused(path, namespace, kinds, scanners))
         elif kind in taken:
             found.mistakes.append(f"{path} is not used, because there is {taken[kind]} as well: keep one of them")

@@ -45,9 +45,9 @@ class VersionStanding(msgspec.Struct, rename="camel"):
     """How a version relates to the last apply of a folder."""
 
     standing: Standing
-    """`confirmed`: that apply has made or found it. `other-user`: the same, but only for the folder of another user.
-    `changed`: that apply had another version. `unconfirmed`: no such apply is known.
-    `exported`: one of the last three, but an export has written the version into the folder."""
+    """`confirmed`: that apply has made or found it. `changed`: that apply had another version.
+    `unconfirmed`: no such apply is known. `exported`: one of the last two, but an export has written the version into
+    the folder. `other-user`: from a node of 0.8.0, `confirmed` for the folder of another user."""
     folder_user: str | None
     """The author of that apply, if it is known."""
     changes: list[ServerChange]

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from nacos_core._core import GrpcRequest, HttpRequest
-from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
-from nacos_core.common.objections import OBJECTED, Objection, explain_objections, is_confirmed
+from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER, TYPED_HEADER
+from nacos_core.common.objections import OBJECTED, Objection, Typed, explain_objections, is_confirmed
 from nacos_core.errors import Coded, ConfigRefused
 from nacos_core.server.review_terms import wants_review
 
@@ -36,6 +36,12 @@ def read_confirmed(request: HttpRequest | GrpcRequest) -> frozenset[str]:
     if isinstance(request, HttpRequest):
         given.append(request.parameters.get("force", ""))
     return frozenset(code.strip().lower() for each in given for code in each.split(","))
+
+
+def read_typed(request: HttpRequest | GrpcRequest) -> Typed | None:
+    """Return whether a person has typed the content of a request as an argument."""
+    given = next((text for name, text in request.headers.items() if name.lower() == TYPED_HEADER), None)
+    return None if given is None else "path" if given == "path" else "text"
 
 
 def select_unconfirmed(objections: Iterable[Objection], confirmed: frozenset[str]) -> list[Objection]:

@@ -35,7 +35,7 @@ def cross_some(site, numbers, writes):
     return [each for each in answers if each is not REFUSED]
 
 
-@pytest.mark.confirms("ends-change", "revives-change", "overtaken", "undoes-change")
+@pytest.mark.confirms("ends-change", "undoes-change")
 def test_members_of_both_versions_have_the_same_digests(cluster_of, tmp_path):
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:

@@ -14,8 +14,8 @@ import { t } from "./texts";
 
 /** The user may still be typing. */
 const PAUSE_MS = 300;
-/** The codes of the objections that the meetings word. */
-const OF_MEETINGS = ["ends-change", "revives-change", "overtaken"];
+/** The code of the objections that the meetings word. */
+const OF_MEETINGS = "ends-change";
 
 export interface Forecast {
   picture?: Picture;
@@ -87,7 +87,7 @@ export function ForecastNotice({ picture, error, worded = [], onAbort }: NoticeP
   }
   return (
     <>
-      <Objections of={picture?.objections.filter(({ code }) => !OF_MEETINGS.includes(code) && !worded.includes(code)) ?? []} />
+      <Objections of={picture?.objections.filter((each) => each.code !== OF_MEETINGS && !worded.includes(each.arguments?.kind ?? each.code)) ?? []} />
       <MeetingsNotice of={picture?.meetings ?? []} onAbort={onAbort} />
       {picture?.warnings.map((each) => (
         <p key={each} class="muted">

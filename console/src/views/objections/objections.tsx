@@ -8,7 +8,7 @@ import { t } from "./texts";
 /** An objection that the console cannot word keeps the text of the node. */
 function describe({ code, text, item, ...rest }: Objection): string {
   const given = rest.arguments ?? {};
-  if (given.key !== undefined) return describeWarning({ code, text, key: given.key, arguments: given });
+  if (given.key !== undefined) return describeWarning({ code: given.kind ?? code, text, key: given.key, arguments: given });
   const name = given.kind ? `${code}-${given.kind}` : code;
   const values = { ...(item && { name: item.slice(item.lastIndexOf("/") + 1) }), ...given };
   return t.has(name) && [...t(name).matchAll(/\{(\w+)\}/g)].every(([, each = ""]) => each in values) ? t(name, values) : text;

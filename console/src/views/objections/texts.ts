@@ -2,47 +2,44 @@ import { textsOf } from "../../texts";
 
 export const t = textsOf({
   "conflict-marks": ["{name} has the marks of a merge conflict.", "{name} 含有合并冲突标记。"],
-  "doubtful-secret-braces": [
-    "Spring takes a part of the secret {name} for a placeholder or an expression. Choose one without braces.",
-    "Spring 会把敏感值 {name} 的一部分当作占位符或表达式。请使用不含花括号的值。",
-  ],
-  "doubtful-secret-space": [
-    "The secret {name} begins or ends with white space, which nobody can see later.",
-    "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",
-  ],
-  "empties": ["{name} becomes empty.", "{name} 将变为空。"],
-  "ends-change": ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
-  "file-name": ["Clients would get the name of a file, and not its content.", "客户端将获得文件名，而不是文件内容。"],
-  "has-listeners": ["This removes {name}, which has listeners: {count}.", "此操作会删除 {name}，而它仍有 {count} 个监听者。"],
-  "invalid-syntax": ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
-  "is-registered": [
-    "{address} is registered in the cluster {cluster} already. This would replace it, or list it twice.",
-    "{address} 已在集群 {cluster} 中注册。再次注册会替换它，或使其重复出现。",
-  ],
-  "last-serving": [
+  "cuts-off": [
     "No other instance of {name} is serving. Calls to this service will fail.",
     "{name} 没有其他可用实例，对该服务的调用将会失败。",
   ],
-  "loses-keys": ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
+  "empties": ["{name} becomes empty.", "{name} 将变为空。"],
+  "ends-change": ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
+  "ends-change-overtaken": ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
+  "ends-change-revives": ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
+  "invalid-syntax": ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  "invalid-syntax-keys": ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
   "not-atomic": [
-    "This is too large to be written all or nothing, so a failure could stop it halfway.",
-    "内容过多，无法一次性全部写入，出错时可能只完成一部分。",
+    "This is too large to be written all or nothing. A failure could stop it halfway, and it cannot be undone as a whole.",
+    "内容过多，无法一次性全部写入。出错时可能只完成一部分，且无法整体撤销。",
   ],
   "omits-files": ["The import would leave out {name}.", "导入将不包含 {name}。"],
-  "overtaken": ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
   "plain-secret": ["{name} looks like a secret, but every viewer could read it as a plain value.", "{name} 看起来是敏感值，但作为普通变量，所有查看者都能读到它。"],
   "published-version-changes": ["This changes the published version {version} of the MCP server {name}.", "此操作会修改 MCP 服务器 {name} 已发布的版本 {version}。"],
   "published-version-copy": ["Clients that watch the prompt {name} would no longer get its latest version {version}.", "监听提示词 {name} 的客户端将不再获得其最新版本 {version}。"],
   "published-version-drops": ["This removes the published version {version} of the MCP server {name}.", "此操作会删除 MCP 服务器 {name} 已发布的版本 {version}。"],
   "published-version-moves": ["This moves `latest` of the MCP server {name} from {version} to {next}.", "此操作会将 MCP 服务器 {name} 的 `latest` 从 {version} 移到 {next}。"],
   "published-version-unread": ["This replaces {name}, which belongs to the AI registry.", "此操作会替换属于 AI 注册中心的 {name}。"],
-  "replaces-content": ["This one line replaces the whole content of {name}.", "这一行将替换 {name} 的全部内容。"],
-  "revives-change": ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
+  "replaces-content-instance": [
+    "{address} is registered in the cluster {cluster} already. This would replace it, or list it twice.",
+    "{address} 已在集群 {cluster} 中注册。再次注册会替换它，或使其重复出现。",
+  ],
   "schema-unenforced": [
     "The schema of {name} would check nothing. That needs a JSON Schema, and a type that has schemas.",
     "{name} 的 Schema 不会进行任何检查。需要有效的 JSON Schema，且类型须支持 Schema。",
   ],
   "text-unfit": ["{place} cannot carry the text of {name}, so applications would read another one: {why}", "{place} 无法容纳 {name} 的文本，应用程序将读到不同的文本：{why}"],
+  "text-unfit-braces": [
+    "Spring takes a part of the secret {name} for a placeholder or an expression. Choose one without braces.",
+    "Spring 会把敏感值 {name} 的一部分当作占位符或表达式。请使用不含花括号的值。",
+  ],
+  "text-unfit-space": [
+    "The secret {name} begins or ends with white space, which nobody can see later.",
+    "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",
+  ],
   "unchecked": ["The syntax of {name} could not be checked, because {why}.", "无法检查 {name} 的语法：{why}。"],
   "undoes-change": ["This would undo a later change of {name}.", "此操作会撤销 {name} 之后的更改。"],
   "unencrypted": ["The name {name} promises an encryption, but the content would be stored as plain text.", "名称 {name} 表示内容已加密，但内容将以明文存储。"],

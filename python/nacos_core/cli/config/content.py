@@ -15,7 +15,7 @@ from nacos_core.cli.shared.questions import settle_objections
 from nacos_core.cli.shared.remote import Handler
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.domain.config.objections import object_to_file_name
+from nacos_core.domain.config.objections import object_to_line
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.system.platforms import PLATFORM
@@ -53,7 +53,9 @@ def take_content(out: Printer, data_id: str, options: dict[str, Any], terms: Ter
             out.note(f"type the content, then press {PLATFORM.end_of_input_keys} at the beginning of a line")
         content = decode_text(sys.stdin.buffer.read(), "stdin")
     elif terms["force"] is not True and os.path.isfile(content.removeprefix("@")):  # a node sees only the text
-        settle_objections(out, [object_to_file_name(data_id, content)])
+        settle_objections(out, list(object_to_line(("", "", data_id), "", content, "", "path")))
+    else:
+        terms["typed"] = "text"
     if not content or content.isspace():
         raise ConfigRefused(f"cannot publish {data_id}: its content is blank, which servers refuse")
     return str(content)

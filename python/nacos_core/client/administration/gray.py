@@ -14,6 +14,7 @@ from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_ite
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.config import gray_terms
+from nacos_core.domain.config.objections import object_to_line
 from nacos_core.domain.config.rules import known_type
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.results.config import ChangedRelease, GrayVersion
@@ -121,6 +122,8 @@ class GrayReleases:
                 form["grayPriority"] = str(old.release.priority)
         else:
             type = known_type(type) if type else ""
+            if terms.get("typed") == "path" and await remote.admin.identify() != "nacos-core":  # in the place of Nacos
+                await remote.settle(object_to_line((remote.namespace, group, data_id), type, content, "", "path"))
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
         await _write(remote, "POST", "", key, **form)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()

@@ -17,7 +17,7 @@ from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, Serve
 from nacos_core.client.threads import run_sync
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER, Key
-from nacos_core.common.objections import Objection
+from nacos_core.common.objections import Objection, Typed
 from nacos_core.common.wording import Parameter, join
 from nacos_core.domain.config import objections
 from nacos_core.domain.values.references import list_references
@@ -169,11 +169,15 @@ class OneConfig:
             if not needs_login and (lost := [name for name in unknown if getattr(wanted, name) is None]):
                 text = f"Nacos would reset the {' and the '.join(lost)} of {key[2]}, which could not be read ({error})"
                 remedy = t"give {join(' and ', map(Parameter, lost))}"
-                found.append(Objection.of("loses-attributes", text, remedy, "/".join(key)))
+                found.append(Objection.of("replaces-content", text, remedy, "/".join(key)))
         omitted = {name: text for name, text in kept.items() if getattr(wanted, name) is None}
         if not wanted.encrypted_data_key:
             type = wanted.type or format_of(self._data_id, kept["type"] or DEFAULT_TYPE)
-            found += await _object_to_content(key, type, wanted, old)
+            typed = None if wanted.cas_md5 else self._remote.terms.get("typed")
+            found += await _object_to_content(key, type, wanted, old, typed)
+        if wanted.schema and wanted.schema != kept.get("schema"):
+            text = f"the schema of {key[2]} would check nothing, because Nacos enforces no schemas"
+            found.append(Objection("schema-unenforced", text, "omit it", "/".join(key)))
         await self._remote.settle(found)
         return msgspec.structs.replace(wanted, **omitted)
 
@@ -260,16 +264,16 @@ class OneConfig:
         return None
 
 
-async def _object_to_content(key: Key, type: str, wanted: Publication, old: str) -> list[Objection]:
-    from nacos_core.client.administration.folders.validation import find_syntax_error  # it takes long to import
+async def _object_to_content(
+    key: Key, type: str, wanted: Publication, old: str, typed: Typed | None
+) -> list[Objection]:
+    from nacos_core.client.administration.folders import validation  # it takes long to import
 
-    found = [] if wanted.cas_md5 else list(objections.object_to_line(key, type, wanted.content, old))
+    found = list(objections.object_to_line(key, type, wanted.content, old, typed)) if typed else []
     found += objections.object_to_conflict(key, wanted.content, old)
-    if wanted.content != old and (why := await find_syntax_error(type, wanted.content)):
+    why = await validation.find_syntax_error(type, wanted.content)
+    if why and not await validation.has_only_old_faults(type, old, wanted.content):
         found.append(objections.object_to_syntax(key, type, why))
-    if wanted.schema:
-        text = f"the schema of {key[2]} would check nothing, because Nacos enforces no schemas"
-        found.append(Objection("schema-unenforced", text, "omit it", "/".join(key)))
     return found
 
 

@@ -64,7 +64,7 @@ def object_to_secrets(shown: KeyPromotion) -> list[Objection]:
     keys = ", ".join(each.key for each in shown.keys if MASK in (each.source or ""))
     text = f"the target would get a secret of the source with {keys}"
     remedy = t"set its own with {action('config key set')}"
-    return [Objection.of("copies-secret", text, remedy)] if keys else []
+    return [Objection.of("plain-secret", text, remedy)] if keys else []
 
 
 @asynccontextmanager

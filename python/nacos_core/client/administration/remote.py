@@ -16,7 +16,7 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
 from nacos_core.common.items import Items
-from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
+from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER, TYPED_HEADER
 from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
 from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import SettingsError
@@ -104,6 +104,8 @@ class Remote:
             other.steps = (steps if isinstance(steps, Steps) else Steps(steps))._to_fields()
         other.headers = {RECEIPT_HEADER: str(round(_WARNINGS_SHARE * min(self.admin.timeout_seconds, 60) * 1000))}
         other.accept(*_read_force(terms.get("force")))
+        if "typed" in terms:
+            other.headers[TYPED_HEADER] = terms["typed"]
         other.receipts = []
         checked: dict[ServerAddress, dict[str, str]] = {}
 

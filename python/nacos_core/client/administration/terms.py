@@ -11,7 +11,7 @@ from nacos_core.client.administration.notes import collect_warnings, respell, wa
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.client.http.confirmation import requiring_confirmation
 from nacos_core.common.meetings import Meeting
-from nacos_core.common.objections import Objection, ObjectionCode
+from nacos_core.common.objections import Objection, ObjectionCode, Typed
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
@@ -113,6 +113,8 @@ class Terms(TypedDict, total=False):
     """Give it to the clients in steps, and take it back if they fail."""
     force: Force
     """Confirm the objections to the write (objections.md). It skips neither a review nor a right."""
+    typed: Typed
+    """For a command line: the content was an argument, so it may be meant as one key, or as the name of a file."""
 
 
 class Scope(TypedDict, total=False):

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection
+from nacos_core.common.objections import Objection, Typed
 from nacos_core.common.wording import Parameter, action
 from nacos_core.domain.values.references import list_references
 from nacos_core.formats.content_types import DEFAULT_TYPE, find_keyed_format
@@ -27,40 +27,43 @@ _SETTING: Final = re.compile(r"([\w.@\[\]-]+)\s*(?:=(?!=*\Z)|:\s)")
 """``KEY=VALUE`` or ``KEY: VALUE``. Base64 ends with the same sign as the first."""
 
 
-def object_to_line(key: Key, type: str, new: str, old: str, *, may_view: bool = True) -> Iterator[Objection]:
-    """Object to a whole content of one line that was probably meant as the name of a file, or as one key.
+def object_to_line(
+    key: Key, type: str, new: str, old: str, typed: Typed = "text", *, may_view: bool = True
+) -> Iterator[Objection]:
+    """Object to a content that a person has typed, and has probably meant as the name of a file or as one key.
+
+    These are guesses. They would stop a script one night, so they never concern a file, stdin or a program.
 
     Args:
         old: the content that it replaces; empty if there is none.
         may_view: False keeps the keys and the length of that content from the writer.
     """
-    line, data_id = new.strip(), key[2]
+    line, data_id, item = new.strip(), key[2], "/".join(key)
     if "\n" in line or len(line) > LINE_BYTES_MAX:
         return
-    if _RELATIVE_PATH.fullmatch(line) or (find_keyed_format(data_id, type) and _PATH.fullmatch(line)):
-        yield object_to_file_name(data_id, line)
-    elif _drops_settings(line, old, may_view=may_view):
+    has_keys = find_keyed_format(data_id, type) is not None
+    if typed == "path" or _RELATIVE_PATH.fullmatch(line) or (has_keys and _PATH.fullmatch(line)):
+        if not (may_view and (_RELATIVE_PATH.fullmatch(old.strip()) or _PATH.fullmatch(old.strip()))):
+            text = f"clients would get the text {line} as {data_id}, and not a file"
+            content = Parameter("content", option=f"--file {line.removeprefix('@')}")
+            yield Objection.of("replaces-content", text, t"give the text of the file with {content}", item)
+    elif _drops_settings(line, old, has_keys=has_keys, may_view=may_view):
         lines_count = sum(1 for each in old.splitlines() if each.strip())
         lost = f"all {lines_count} lines" if may_view and lines_count > 1 else "the whole content"
         remedy = t"{action('config key set', data_id, rest='KEY VALUE')} changes one key, and keeps the others"
-        yield Objection.of("replaces-content", f"this one line replaces {lost} of {data_id}", remedy, "/".join(key))
+        remedy = remedy if has_keys else t"give all settings with {Parameter('content', option='--file')}"
+        yield Objection.of("replaces-content", f"this one line replaces {lost} of {data_id}", remedy, item)
 
 
-def _drops_settings(line: str, old: str, *, may_view: bool) -> bool:
+def _drops_settings(line: str, old: str, *, has_keys: bool, may_view: bool) -> bool:
     if line.startswith(("{", "[", "<")):  # a whole document may fit into one line
         return line.startswith("{") and line.count('":') == 1 and old.count('":') > 1
     kept = [each.strip() for each in old.splitlines() if each.strip()]
-    if len(kept) != 1:
-        return bool(kept)
-    setting, before = _SETTING.match(line), _SETTING.match(kept[0])
-    return bool(may_view and setting and (before is None or setting[1] != before[1]))
-
-
-def object_to_file_name(data_id: str, name: str) -> Objection:
-    """Return the objection to a content that is the name of a file."""
-    text = f"clients would get the text {name} as {data_id}, and not a file"
-    content = Parameter("content", option=f"--file {name.removeprefix('@')}")
-    return Objection.of("file-name", text, t"give the text of the file with {content}")
+    settings = list(filter(None, map(_SETTING.match, kept)))
+    if len(kept) != 1:  # the official clients store settings as text, also under a name without an extension
+        return bool(kept) and (has_keys or len(settings) * 2 > len(kept))
+    setting = _SETTING.match(line)
+    return bool(may_view and setting and settings and setting[1] != settings[0][1])
 
 
 def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:

@@ -46,18 +46,17 @@ class Position(NamedTuple):
         return None
 
 
-def judge(state: StateMachine, key: Key, revision: str, user: str | None, exported: Position | None) -> VersionStanding:
-    """Return how a version relates to the folder of a user, with the objection to an apply that replaces it."""
+def judge(state: StateMachine, key: Key, revision: str, exported: Position | None) -> VersionStanding:
+    """Return how a version relates to the last apply of a folder, with the objection to an apply that replaces it."""
     mark = state[FolderMarks].marks.get(key)
     folder_user = None if mark is None else mark.user
-    is_marked = mark is not None and mark.revision == revision
-    if mark is not None and is_marked and not mark.is_of_other(user):
+    if mark is not None and mark.revision == revision:
         return VersionStanding("confirmed", mark.user, [])
     has_existed = mark is not None or bool(revision or _list_changes(state, key, 0))
     if has_existed and exported is not None and _is_exported(state, key, exported, 0 if mark is None else mark.last_id):
         return VersionStanding("exported", folder_user, [])
-    standing: Standing = "unconfirmed" if mark is None else "other-user" if is_marked else "changed"
-    if mark is not None and standing == "changed":
+    standing: Standing = "unconfirmed" if mark is None else "changed"
+    if mark is not None:
         changes = _list_changes(state, key, mark.last_id)[:_NAMED_CHANGES_COUNT]
     else:
         changes = _list_changes(state, key, 0)[:1]
@@ -77,15 +76,13 @@ def object_to_drift(state: StateMachine, command: ApplyFolder) -> Iterator[Seque
     """Yield the objections to each item of an apply."""
     keys = [each.key for each in command.edits()] + [(it.namespace, VALUE_GROUP, it.name) for it in command.values]
     for key in keys:
-        objection = judge(state, key, find_revision(state, key), command.source_user, None).objection
+        objection = judge(state, key, find_revision(state, key), None).objection
         yield [objection] if objection else []
 
 
 def _object(key: Key, found: VersionStanding, *, exists: bool) -> Objection:
     item = "/".join(filter(None, key))
-    if found.standing == "other-user":
-        event = f"was last applied from a folder of {found.folder_user}"
-    elif found.standing == "changed":
+    if found.standing == "changed":
         event = f"was {'changed' if exists else 'removed'} on the server since the last apply"
     else:
         event = f"was {'written' if exists else 'removed'} on the server, and the folder does not know that"

@@ -32,10 +32,6 @@ class Mark(msgspec.Struct, frozen=True, array_like=True, gc=False):
     user: str | None
     """The author of that apply. None if the folders of several users have had this version."""
 
-    def is_of_other(self, user: str | None) -> bool:
-        """Return whether only the folder of another user has had this version."""
-        return self.user not in (None, user)
-
 
 class SavedMarks(msgspec.Struct):
     """The pieces of a snapshot."""

@@ -22,13 +22,14 @@ def object_to_value(values: Values, change: ValueChange, *, is_typed: bool) -> I
     if not text:
         return
     if not change.is_secret:
-        if old is None and hiding.hide_value(name, text) != text:
+        had_secret = old is not None and hiding.is_evident_secret(name, old.current.text or "")
+        if not had_secret and hiding.is_evident_secret(name, text):
             why = f"{change.reference} looks like a secret, but every viewer could read it as a plain value"
             hide = t"{Parameter('secret', True)} keeps it hidden; in a folder, write {{secret: true}}"
             yield Objection.of("plain-secret", why, hide, change.reference)
     elif is_typed and (old is None or text != old.current.text) and (doubt := _doubt_secret(text)):
         kind, why, remedy = doubt
-        yield Objection("doubtful-secret", f"the secret {name} {why}", remedy, change.reference, {"kind": kind})
+        yield Objection("text-unfit", f"the secret {name} {why}", remedy, change.reference, {"kind": kind})
 
 
 def _doubt_secret(text: str) -> tuple[str, str, str] | None:

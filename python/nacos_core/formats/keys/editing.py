@@ -214,7 +214,7 @@ class _Editor:
             raise Uncertain(f"{old.key}: {HAS_REFERENCE}")
         is_level = old.type == "boolean" and bool(split_logger(old.name)[1])  # `OFF`
         if old.type not in (new.type, "null", "section") and not (is_level or self.content.has_opening(old)):
-            self.warnings.append(warn_of_type(edit.key, old.type, new.type, edit.spelling))
+            self.warnings.append(warn_of_type(edit.key, old.type, new.type, edit.spelling, edit.value or ""))
 
     # --- items
 

@@ -27,6 +27,7 @@ _number = re.compile(
 )
 _is_plain_number = re.compile(r"(?!-0\Z)-?(?:0|[1-9][0-9]*+)(?:\.[0-9]++(?:[eE][-+]?[0-9]++)?|[eE]-[0-9]++)?").fullmatch
 """The spellings that are meant as numbers. ``+49170`` is a phone number, and ``12e345`` a commit."""
+_has_placeholder = re.compile(r"\$\{[^{}]++\}").search
 _is_mistyped_number = re.compile(r"-?[0-9][0-9.]*+[^\W\d_][0-9]*+|-?[0-9]++,[0-9]++").fullmatch
 
 
@@ -50,8 +51,11 @@ def spell_number(text: str) -> str | None:
 def _loses_digits(number: str) -> bool:
     """Return whether applications get other digits, as ``1.1`` for the version ``1.10``."""
     fraction = number.partition(".")[2]
-    has_final_zero = fraction.isdecimal() and len(fraction) > 1 and fraction.endswith("0")
-    return has_final_zero or (bool(fraction) and Decimal(repr(float(number))) != Decimal(number))
+    return (fraction.isdecimal() and len(fraction) > 1 and fraction.endswith("0")) or _is_rounded(number)
+
+
+def _is_rounded(number: str) -> bool:
+    return "." in number and Decimal(repr(float(number))) != Decimal(number)
 
 
 class Given:
@@ -100,7 +104,9 @@ class Given:
             return Single("text", self._text)
         value = self._read_like(other)
         if other.type not in (value.type, "null"):
-            self.warnings.append(warn_of_type(self._key, other.type, value.type, self._spelling, "an item of "))
+            self.warnings.append(
+                warn_of_type(self._key, other.type, value.type, self._spelling, self._text, "an item of ")
+            )
         return value
 
     def _read_named(self) -> Value | None:
@@ -151,8 +157,14 @@ class Given:
             why = "applications read it with other digits, as 1.1 for 1.10"
             text = f"the value of {self._key} is a number, so {why}"
             remedy = t"{name_spelling('text')} keeps them"
-            self.warnings.append(warn_of_key("loses-digits", self._key, text, remedy, is_objection=True))
+            self.warnings.append(
+                warn_of_key("loses-digits", self._key, text, remedy, is_objection=self._needs_digits(number))
+            )
         return number
+
+    def _needs_digits(self, number: str) -> bool:
+        """The price ``19.90`` is the same without its zero, and the version ``1.10`` is not."""
+        return _is_rounded(number) or "version" in self._key.rpartition(".")[2].lower()
 
     def _follow_text(self, old: Single) -> Single:
         text = self._text
@@ -179,7 +191,8 @@ class Given:
             if word in FALSE_WORDS and self._may_be_switch():  # Python takes each such text for true
                 self._warn_of_text("boolean", needs_consent=False)
         elif word in ("true", "false") or (word in _WORDS and old.lower() in _WORDS and self._may_be_switch()):
-            self._warn_of_text("boolean")
+            # A switch that was a text or a placeholder before has its type on purpose.
+            self._warn_of_text("boolean", needs_consent=not (old.lower() in _WORDS or _has_placeholder(old)))
         elif _is_mistyped_number(old) and _is_plain_number(word):
             self._warn_of_text("number")
 
@@ -209,7 +222,7 @@ class Given:
         if number := _is_plain_number(text) and spell_number(text):
             if not _loses_digits(number) and ("." in number or -(2**63) <= int(number) < 2**63):
                 return Single("number", number)
-            self._warn_of_text("number")
+            self._warn_of_text("number", needs_consent="." not in number or self._needs_digits(number))
         elif word in _WORDS and self._may_be_switch():  # `no` is also Norway, and `off` a mode
             self._warn_of_text("boolean")
         return Single("text", text)
@@ -225,10 +238,10 @@ class Given:
         )
 
 
-def warn_of_type(key: str, before: str, after: str, spelling: Spelling, subject: str = "") -> Diagnostic:
-    """Return the warning that a value has another type than the one before it."""
+def warn_of_type(key: str, before: str, after: str, spelling: Spelling, given: str, subject: str = "") -> Diagnostic:
+    """Return the warning that a value has another type than the one before it. A placeholder may have any type."""
     text = f"the type of {subject}{key} changes from {before} to {after}"
-    if spelling not in ("auto", "kept"):
+    if spelling not in ("auto", "kept") or (after == "text" and _has_placeholder(given)):
         return warn_of_key("type-changes", key, text, before=before, after=after)
     remedy = t"correct the value, or name its new type with {Parameter('spelling', option='--as')}"
     return warn_of_key("type-changes", key, text, remedy, is_objection=True, before=before, after=after)

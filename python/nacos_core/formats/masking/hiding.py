@@ -12,8 +12,11 @@ from itertools import repeat
 from typing import Final
 
 from nacos_core.formats.difference import unified
+from nacos_core.formats.masking import effort
+from nacos_core.formats.masking.effort import TooMuchWork, limited
 from nacos_core.formats.masking.replacements import mask_replacements
-from nacos_core.formats.masking.secret_names import Role, find_role, is_secret
+from nacos_core.formats.masking.secret_names import ROOT, Role, find_role, has_issued_key, is_secret
+from nacos_core.formats.masking.secret_patterns import scan_text
 from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.formats.references import REFERENCE
 
@@ -44,6 +47,23 @@ def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
     """Return a plain named value, or ``MASK`` if a setting with its name and text would have something hidden."""
     setting = json.dumps({name: text}, ensure_ascii=False)
     return text if hide(setting, "json", "", known) == setting else MASK
+
+
+def is_evident_secret(name: str, text: str) -> bool:
+    """Return whether a named value is a secret by its name or by a known shape.
+
+    Unlike masking, this does not go by randomness: a commit or a digest looks the same, and a refusal costs more than
+    a mask.
+    """
+    if hide_value(name, text) == text:
+        return False
+    if len(text) > HIDING_CHARACTERS_MAX or is_secret(ROOT.child(name).role, text) or has_issued_key(text):
+        return True
+    try:
+        with limited(effort.STEPS_COUNT_MAX):
+            return bool(scan_text(text, "", finds_random=False))
+    except TooMuchWork:
+        return True
 
 
 def hide_pair(

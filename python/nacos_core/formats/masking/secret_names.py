@@ -99,6 +99,7 @@ _issued = compile_later(
     r"(?<![\w-])(?:(?:sk|xox[a-z]|glpat)-|(?:gh[pousr]|github_pat|[sr]k_live)_|AKIA|LTAI|AIza|eyJ)[\w.-]{12,}+"
     r"|\$?\$(?:2[aby]|apr1|argon2id?|[156])\$[\w$./=,+]{20,}+"
     r"|(?<=\{cipher\})[\w+/=]++|(?<=\bENC\()[\w+/=]++|(?<=/hook/)[\w-]{20,}+"
+    r"|(?<=slack\.com/services/)[\w/]{20,}+|(?<=/api/webhooks/)\d++/[\w-]{20,}+|(?<=/send\?key=)[\w-]{20,}+"
 )
 
 
@@ -206,6 +207,11 @@ def is_secret(role: Role, value: str) -> bool:
     if role in (Role.ORDINARY, Role.PUBLIC) or _is_no_secret(value):
         return False
     return role is Role.SECRET or not (_is_plain(value) or (role is Role.KEY and _is_name(value)))
+
+
+def has_issued_key(text: str) -> bool:
+    """Return whether a text has a key in the shape of a known issuer."""
+    return bool(_issued.search(_public_block.sub("", text)))
 
 
 def find_random(text: str) -> Iterator[Span]:

@@ -340,7 +340,10 @@ def test_plan_points_out_line_ends_and_backups(server: nacos_core.testing.Server
     folder.write({"configs/a.yaml": "\ufeffport: 1\r\npassword: old-secret\r\n", "configs/a.yaml.orig": "port: 0"})
     assert folder.run("plan") == 0
     assert "a.yaml differs only in its line ends" in folder.errors
-    assert "a.yaml.orig looks like a backup" in folder.errors
+    assert ("a.yaml.orig looks like a backup and is skipped" in folder.errors, ".orig" in folder.output) == (
+        True,
+        False,
+    )
 
 
 def test_apply_is_repeated_after_an_unknown_outcome(

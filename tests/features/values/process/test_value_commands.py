@@ -86,7 +86,7 @@ def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     ],
 )
 @pytest.mark.thorough
-@pytest.mark.confirms("doubtful-secret")
+@pytest.mark.confirms("text-unfit")
 def test_stdin_loses_one_final_line_break(nacos: Commands, given: bytes, options: tuple[str, ...], stored: str) -> None:
     nacos.ok("value", "set", "db.password", "--secret", *options, stdin=given)
     assert nacos.ok("value", "get", "db.password", "--reveal") == read(nacos)["word"] == stored

@@ -10,7 +10,7 @@ from nacos_core.client.administration.git_ignore import Ignored, shorten
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
-from nacos_core.config_folders.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
+from nacos_core.config_folders.folder import SeedFolder, is_file_name, is_notes, is_stray, locate_common, locate_configs
 from nacos_core.domain.config.archive import METADATA_V2
 from nacos_core.errors import SettingsError
 from nacos_core.system.platforms import PLATFORM
@@ -89,7 +89,7 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
     for key in removed:
         for path in _list_places(folder, key):
             if os.path.isfile(path):
-                is_read = is_file_name(key[1]) and is_file_name(key[2]) and not is_notes(key[2])
+                is_read = is_file_name(key[1]) and is_file_name(key[2]) and not (is_notes(key[2]) or is_stray(key[2]))
                 why = "its name differs only in case" if is_read else "files with such names are ignored"
                 yield f"{'/'.join(key)} has the file {path}, but {why}. To remove it, use `config remove`"
             elif path in left_out:

@@ -29,6 +29,7 @@ from nacos_core.config_folders.values import SeedValue, ValueKey, write_values
 from nacos_core.domain.config import archive, metadata_yaml
 from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.domain.config.attributes import by_api_name
+from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import ConfigRefused, InvalidParameter
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import ExportedFolder
@@ -179,7 +180,7 @@ def _refuse_passwords(folder: SeedFolder, read: _Read) -> None:
         for name, value in sorted(named.items())
         if value.text
         and value.text != folder.seeds.values.get((namespace, name), SeedValue(None)).text
-        and hiding.hide_value(name, value.text) != value.text
+        and hiding.is_evident_secret(name, value.text)
     ]
     if not (files or values):
         return
@@ -364,7 +365,7 @@ def _describe(config: Config, old_item: Collection[str], *, has_file: bool) -> _
     """Return the item of a configuration in the metadata."""
     item: _Item = {"dataId": config.data_id, "group": config.group, "type": config.type}
     item.update(by_api_name(config.attributes()))
-    if not config.values and "values" in old_item:
+    if not config.values and ("values" in old_item or find_reference(config.content)):
         item["values"] = "false"  # it confirms a text that looks like a reference
     item["encryptedDataKey"] = config.encrypted_data_key or None
     item["content"] = None if has_file else config.content

@@ -11,10 +11,10 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from nacos_core.client.administration.contents import WANTED_COUNT_MIN, read_most
-from nacos_core.client.administration.folders import checkout
+from nacos_core.client.administration.folders import checkout, exports
 from nacos_core.client.administration.folders import values as config_values
 from nacos_core.client.administration.folders.line_ends import choose_content
-from nacos_core.client.administration.folders.validation import find_invalid
+from nacos_core.client.administration.folders.validation import find_invalid, has_only_old_faults
 from nacos_core.client.administration.folders.values import ValuePlan
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.any_server import configs
@@ -25,7 +25,7 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
-from nacos_core.config_folders.folder import SeedFolder, locate_configs
+from nacos_core.config_folders.folder import STRAY_REMEDY, SeedFolder, locate_configs
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
@@ -33,9 +33,10 @@ from nacos_core.domain.config.objections import CONFLICT_MARKS
 from nacos_core.domain.config.rules import read_values
 from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import SettingsError
-from nacos_core.formats.content_types import type_of_name, type_of_new_template
+from nacos_core.formats.content_types import format_of, type_of_name, type_of_new_template
 from nacos_core.formats.difference import unified
 from nacos_core.formats.masking import hiding
+from nacos_core.formats.references import number_references
 from nacos_core.formats.validation import schema
 from nacos_core.results.applies import Action
 
@@ -130,6 +131,8 @@ class Plan:
     """Configurations whose items say that they are no templates."""
     unmanaged: list[Key] = field(default_factory=list)
     """Configurations that only the server has, and that stay."""
+    copied: set[Key] = field(default_factory=set)
+    """New configurations that are as an export has written them. Their faults are those of a stored version."""
     blank: dict[Key, bool] = field(default_factory=dict)
     """Configurations whose files are blank, and whether the server has them."""
     kept: dict[Key, str] = field(default_factory=dict)
@@ -148,7 +151,7 @@ class Plan:
 
 def read_folder(path: Path) -> SeedFolder:
     """Read a folder. Raise ``SettingsError`` with all mistakes in it."""
-    folder = SeedFolder(path, logs_blank=False)
+    folder = SeedFolder(path, logs_skipped=False)
     folder.read()
     checkout.check_links(folder)
     for key, item in folder.items.items():
@@ -254,6 +257,8 @@ async def make_plan(
         if progress:
             progress(number, len(namespaces))
         await planner.add_namespace(namespace, is_created=namespace in plan.known_namespaces)
+    notes = exports.read(folder.path)
+    plan.copied = {key for key, old, new, _ in plan.steps if new and not old and notes.is_written(key, new.content)}
     if not HAS_CORE:
         await _check_names(server, folder, [each.key for each in plan.steps if each.old is None])
     await _add_values(server, folder, plan, namespaces, group, prunes=prunes)
@@ -444,7 +449,10 @@ def _list_unreported(server: AnyServer) -> tuple[str, ...]:
 async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     """Check the new contents against their types and schemas. Return the errors, and what could not be checked."""
     errors, warnings, subjects = list[str](), list[str](), list[schema.Subject]()
+    stored: dict[Key, str] = {}
     for key, old, new in _list_checked(plan):
+        if old and format_of(key[2], old.type) == new.type:
+            stored[key] = number_references(old.content) if old.values else old.content
         errors += _find_leftovers(key, old, new)
         if new.values and key not in plan.values.finished:  # it cannot be filled in, and the plan has the reason
             continue
@@ -456,6 +464,10 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         elif subject.type or subject.schema:
             subjects.append(subject)
     for subject, verdict, why in await find_invalid(subjects):
+        before = "" if subject.schema else stored.get((subject.namespace, subject.group, subject.data_id), "")
+        is_broken = verdict is schema.ValidationResult.TYPE
+        if is_broken and await has_only_old_faults(subject.type, before, subject.content.decode()):
+            continue
         found = warnings if verdict is schema.ValidationResult.UNKNOWN else errors
         found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
     return errors, warnings
@@ -466,7 +478,7 @@ def _list_checked(plan: Plan) -> Iterator[tuple[Key, Config | None, Config]]:
     refilled = [Step(key, each, each.config) for key, each in plan.unchanged.items() if key in plan.values.finished]
     for step in (*plan.steps, *refilled):
         if step.new is not None and not step.new.encrypted_data_key:
-            yield step.key, step.old and step.old.config, step.new
+            yield step.key, step.new if step.key in plan.copied else step.old and step.old.config, step.new
 
 
 def _find_leftovers(key: Key, old: Config | None, new: Config) -> Iterator[str]:
@@ -518,6 +530,7 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
             effect = "new namespaces and tests would get" if config.values else "clients get"
             remedy = "give its item in the metadata `values: true`, or `values: false` if that is meant"
             warnings[folder.paths[key]] = f"is not marked as a template, so {effect} {reference} as it is: {remedy}"
+    warnings |= dict.fromkeys(folder.stray, f"looks like a backup and is skipped. {STRAY_REMEDY}")
     return (f"{path} {text}" for path, text in warnings.items())
 
 

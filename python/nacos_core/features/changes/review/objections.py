@@ -37,10 +37,10 @@ def object_to_meeting(
         return Objection.of("ends-change", text, t"wait for that change, or end it with {end}", item, arguments)
     if meeting.effect == "revives":
         text = f"{id} is outdated, but would be applied to {item} after this write"
-        return Objection.of("revives-change", text, t"end it with {end} first", item, arguments)
+        return Objection.of("ends-change", text, t"end it with {end} first", item, arguments | {"kind": "revives"})
     if meeting.effect == "overtaken-by" and is_rollout and is_unchanged:
         text = f"this write changes nothing, because {id} still rolls out another version of {item} to the clients"
-        return Objection.of("overtaken", text, t"{end} aborts that", item, arguments)
+        return Objection.of("ends-change", text, t"{end} aborts that", item, arguments | {"kind": "overtaken"})
     return None
 
 

@@ -56,7 +56,7 @@ async def find_drift(call: Call, asked: ReadVersions) -> Standings:
 
     def add(version: ReadVersion) -> None:
         exported = Position.decode(version.exported, cluster_id)
-        found.versions.append(judge(context.state, version.key, version.revision, asked.author, exported))
+        found.versions.append(judge(context.state, version.key, version.revision, exported))
 
     await context.background.for_each(versions, add)
     return found

@@ -13,7 +13,7 @@ from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.patience import PATIENCE_S
 
-pytestmark = pytest.mark.confirms("ends-change", "revives-change", "overtaken", "undoes-change")
+pytestmark = pytest.mark.confirms("ends-change", "undoes-change")
 ENDS = {
     "aborts": {"aborted"},
     "outdates": {"not applied"},

@@ -123,7 +123,7 @@ def test_dry_run_offers_no_abort(server, client):
     assert client.changes.get(rollout).change.is_open
 
 
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_rollout_has_ended_when_the_answer_says_so(client):
     rollout = client.keys.set(NAME, "pool", 30, steps=STEPS)
     assert effects_of(client.config.set(NAME, "pool: 6\n")) == [(rollout.id, "aborts")]
@@ -139,7 +139,7 @@ def test_new_gray_release_names_the_schedule_that_it_hides(client):
     assert effects_of(client.gray.start(NAME, "pool: 6\n", percent=5)) == [(schedule.id, "hides")]
 
 
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_repeated_schedule_is_refused_while_the_first_is_outdated(client):
     first = client.keys.set(NAME, "pool", 30, at=after(1))
     repeated = client.keys.set(NAME, "pool", 30, at=after(2))
@@ -157,7 +157,7 @@ def test_same_keys_move_their_request_to_another_time():
         assert client.changes.get(request).change.due_time == round(later.timestamp() * 1000)
 
 
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_same_keys_renew_their_request_after_a_changed_value():
     with open_team("rw") as (_, client, _):
         client.values.set("host", "db1")
@@ -171,7 +171,7 @@ def test_same_keys_renew_their_request_after_a_changed_value():
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize(("values", "effect"), [({"level": "warn"}, "outdated"), ({"pool": 5}, "revives")])
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, effect):
     late = client.keys.set(NAME, "pool", 30, at=after(2))
     client.keys.set(NAME, "pool", 7)
@@ -180,7 +180,7 @@ def test_earlier_schedule_revives_a_key_only_at_its_old_value(client, values, ef
     assert client.changes.get(late).change.is_stale == (effect == "outdated")
 
 
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_undo_warns_of_the_schedule_that_it_revives(client):
     schedule = client.keys.set(NAME, "pool", 30, at=after(1))
     early = client.keys.set(NAME, "pool", 30)
@@ -190,7 +190,7 @@ def test_undo_warns_of_the_schedule_that_it_revives(client):
     assert f'changes.withdraw("{schedule.id}")' in warning
 
 
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_dry_run_foresees_a_schedule_behind_another_one(client):
     first, second = client.keys.set(NAME, "pool", 30, at=after(1)), client.keys.set(NAME, "level", "x", at=after(2))
     expected = [(first.id, "follows"), (second.id, "outdates")]
@@ -200,7 +200,7 @@ def test_dry_run_foresees_a_schedule_behind_another_one(client):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("ending", ["withdraw", "reject", "abort"])
-@pytest.mark.confirms("ends-change", "revives-change")
+@pytest.mark.confirms("ends-change")
 def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
     with open_team("rw") as (_, client, ann):
         first = client.config.set(NAME, "pool: 6\n", **({"steps": STEPS} if ending == "abort" else {"at": after(1)}))
@@ -213,8 +213,8 @@ def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("way", ["steps", "at"])
-@pytest.mark.confirms("ends-change", "revives-change")
-@pytest.mark.confirms("overtaken")
+@pytest.mark.confirms("ends-change")
+@pytest.mark.confirms("ends-change")
 def test_writer_learns_of_no_change_that_it_may_not_view(way):
     with open_team("w") as (_, client, ann):
         client.config.set(NAME, "pool: 6\n", **{way: STEPS if way == "steps" else after(1)})

@@ -158,7 +158,7 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
     assert ann.content() == OLD
 
 
-@pytest.mark.confirms("loses-keys")
+@pytest.mark.confirms("invalid-syntax")
 def test_changes_of_a_gray_release_are_taken_back(admin):
     done(admin.publish("gray", grayPercent=10))
     stopped = done(undo(admin, "event-2"))["changeId"]

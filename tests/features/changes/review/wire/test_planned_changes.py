@@ -93,7 +93,7 @@ def test_sale_begins_and_ends(server, ann):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", [("config", "set", "a.yaml"), ("value", "set", "discount")], ids=str)
-@pytest.mark.confirms("loses-keys")
+@pytest.mark.confirms("invalid-syntax")
 def test_known_conflict_is_refused_with_the_id(ann, kind):
     first = find_id(ann.ok(*kind, "1", *(time := at(2000))))
     for options in (time, at(1000)):
