@@ -1522,7 +1522,7 @@ class Configs:
 
         Return the outcome of each, as in `publish`, and the keys of those that changed a content; with `group`, only
         the keys in that group. A publication into a namespace of `stop_at` counts as another command, and so does
-        one that would replace a template. `shift_ms` is added to the stamps.
+        one that would replace a template, or a version with a schema or a data key. `shift_ms` is added to the stamps.
         """
 
 @final

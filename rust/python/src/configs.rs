@@ -320,7 +320,7 @@ impl Configs {
 
     /// Apply the publications from a position of a run up to the next other command. Return the outcome of each, and
     /// the keys of those that changed a content. A publication into a namespace of `stop_at` ends the run too, and so
-    /// does one that would replace a template. `shift_ms` is added to the stamps.
+    /// does one whose stored version is not plain. `shift_ms` is added to the stamps.
     #[pyo3(signature = (run, first, *, group = None, stop_at = None, shift_ms = 0))]
     fn publish_run<'py>(
         &self,
@@ -340,7 +340,7 @@ impl Configs {
             let Some(publication) = read_publication(run.command(at).1, now_ms) else { break };
             let key = publication.key;
             let is_protected = stop_at.is_some_and(|namespaces| namespaces.contains(key.0).unwrap_or(true));
-            if is_protected || hub.configs().get(key).is_some_and(|stored| stored.is_template) {
+            if is_protected || hub.configs().get(key).is_some_and(|stored| !stored.is_plain()) {
                 break;
             }
             let one = hub.configs_mut().publish(publication);

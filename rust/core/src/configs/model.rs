@@ -39,6 +39,14 @@ pub struct Config {
     pub is_template: bool,
 }
 
+impl Config {
+    /// Return whether any content may replace this one without a check.
+    #[must_use]
+    pub fn is_plain(&self) -> bool {
+        !self.is_template && self.schema.is_none() && self.encrypted_data_key.is_empty()
+    }
+}
+
 /// An optional text of a config.
 #[derive(Debug)]
 pub struct Attribute {

@@ -183,9 +183,7 @@ fn build(
         .decide((sender, source), Action::Write, Resource { kind: Kind::Config, key }, Some(state.now_ms))
         .ok()?;
     let current = configs.get(key);
-    if current.is_some_and(|it| it.is_template || it.schema.is_some() || !it.encrypted_data_key.is_empty())
-        || (configs.gray_count() > 0 && !configs.grays(key).is_empty())
-    {
+    if current.is_some_and(|it| !it.is_plain()) || (configs.gray_count() > 0 && !configs.grays(key).is_empty()) {
         return None;
     }
     let kind = match (asked.kind, current) {
