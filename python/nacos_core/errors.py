@@ -215,6 +215,10 @@ class NothingChanges(CommandRefused):
     wire_kind = "unchanged"
 
 
+class CheckOutdated(NacosCoreError):
+    """The members have found other revisions than those that a write was checked against. Nothing was written."""
+
+
 class CasMismatch(CommandRefused, ServerRefused):
     """Compare-and-set failed: the configuration has changed since the caller read it."""
 

@@ -12,7 +12,8 @@ from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.server.readiness.pauses import OLD_REQUESTS_SECONDS, PAUSE_SECONDS_MIN, TICK_SECONDS, WAKING_SECONDS
-from nacos_core.server.writes import Step, Write, Writes, passes_no_batch
+from nacos_core.server.steps import Step, always
+from nacos_core.server.writes import Writes
 from simulation.nodes.applications import open_application
 from simulation.nodes.machine import CLIENT_PORT
 from simulation.nodes.network import SimulatedNetwork
@@ -121,15 +122,11 @@ def test_woken_leader_drops_a_forwarded_write_that_was_given_up() -> None:
 
 @pytest.mark.parametrize("is_leader", [True, False])
 def test_write_that_a_step_holds_across_the_pause_is_refused(is_leader: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    held: list[Write] = []
+    has_ended = trio.Event()
     open_writes = Writes.open
 
-    def hold(write: Write) -> bool:
-        held.append(write)
-        return False
-
     def open_with_hold(writes: Writes, steps: Iterable[Step]) -> None:
-        open_writes(writes, [*steps, Step("validation", hold, passes_batch=passes_no_batch)])
+        open_writes(writes, [*steps, Step("validation", always, lambda writes: [has_ended.wait])])
 
     async def story(nodes: Nodes) -> None:
         paused, _ = find_members(nodes, is_leader=is_leader)
@@ -137,8 +134,7 @@ def test_write_that_a_step_holds_across_the_pause_is_refused(is_leader: bool, mo
         async def resume_late() -> None:
             await trio.sleep(0.1)
             await trio.sleep_until(pause(nodes, paused, LONG_SECONDS) + OLD_REQUESTS_SECONDS / 10)
-            held.pop().resume()
-            nodes[paused].process_events()
+            has_ended.set()
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(resume_late)

@@ -9,7 +9,7 @@ import trio.testing
 
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
 from nacos_core.server.samples import SAMPLE_SECONDS, SAMPLES_COUNT, AddressLoad, Samples
-from nacos_core.server.writes import Write
+from nacos_core.server.steps import Write
 
 
 @pytest.mark.thorough
@@ -53,8 +53,8 @@ def test_one_write_at_a_time_is_measured() -> None:
     results: list[object] = []
 
     def propose(command: Any, complete: Any) -> None:
-        write = Write(command, "client", None, complete, iter(()))
-        assert samples.time_write(write)
+        write = Write(command, "client", None, complete=complete)
+        samples.time_write(write)
         waiting.append(write.complete)
 
     propose("first", results.append)

@@ -6,7 +6,7 @@ from nacos_core.node.runtime import Traffic
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.push.long_poll import WaitingRequest
-from nacos_core.server.writes import Step
+from nacos_core.server.steps import Step
 
 
 def create_one[Argument, Part](

@@ -12,7 +12,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.proposals import Confirm
 from nacos_core.server.feature import Feature
-from nacos_core.server.writes import Step
+from nacos_core.server.steps import Step
 from nacos_core.system import damage
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner

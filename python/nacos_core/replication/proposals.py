@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Final, Protocol, TypeAlias
 
+import msgspec
 import trio
 
 from nacos_core.errors import NacosCoreError
@@ -10,6 +11,11 @@ from nacos_core.replication.commands import Command, Outcome
 
 Result: TypeAlias = Outcome | NacosCoreError
 """The outcome of a command, or the error if it was not applied."""
+
+
+class Unapplied(msgspec.Struct):
+    """The answer to a request whose writes were only checked, or stored for a review. Its handler returns it."""
+
 
 type Complete = Callable[[Result], None]
 type Propose = Callable[[Command, Complete], None]

@@ -1,28 +1,11 @@
-"""The forecast of a write (docs/reference/changes.md)."""
+"""The result of a dry run (docs/reference/objections.md)."""
 
 from typing import Literal
 
 import msgspec
 
-from nacos_core.common.meetings import Meeting, list_warnings
+from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
-
-
-class Forecast(msgspec.Struct, frozen=True, rename="camel"):
-    """The effects that a write would have."""
-
-    is_unchanged: bool
-    """It would leave all its items as they are."""
-    meetings: list[Meeting]
-    refusal: str = ""
-    """Why the members would refuse its time or its steps beside these open changes."""
-    objections: list[Objection] = []
-    """Those that the request has not confirmed."""
-
-    @property
-    def warnings(self) -> list[str]:
-        """The texts of the meetings that are not harmless."""
-        return list_warnings(self.meetings)
 
 
 class ForeseenItem(msgspec.Struct, frozen=True, rename="camel"):
@@ -36,13 +19,18 @@ class ForeseenItem(msgspec.Struct, frozen=True, rename="camel"):
     """Set if the effect concerns only this gray release."""
 
 
-class Picture(msgspec.Struct, frozen=True, rename="camel"):
-    """The forecast of any request."""
+class Forecast(msgspec.Struct, frozen=True, rename="camel"):
+    """What a write would do, and what it would be told."""
 
-    seen: str
-    """Stands for the present state of all that it concerns. Empty: its route has no forecast."""
     is_unchanged: bool = False
-    items: list[ForeseenItem] = []
+    """It would leave all its items as they are."""
     meetings: list[Meeting] = []
+    refusal: str = ""
+    """Why it would be refused, unless the route answers with that error."""
     objections: list[Objection] = []
+    """Those that the request has not confirmed."""
     warnings: list[str] = []
+    """Apart from those of its meetings."""
+    items: list[ForeseenItem] = []
+    seen: str = ""
+    """Stands for the present state of all that it concerns. Empty: a write cannot be bound to this forecast."""

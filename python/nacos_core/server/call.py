@@ -21,12 +21,13 @@ from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
 from nacos_core.server.context import Context
-from nacos_core.server.forecasts import NO_WRITE, Foreseen, is_forecast
+from nacos_core.server.forecasts import NO_WRITE, is_forecast
 from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
 from nacos_core.server.review_terms import Submitted
+from nacos_core.server.steps import Findings
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
@@ -77,6 +78,11 @@ class Call(msgspec.Struct, eq=False):
             return
         if isinstance(outcome, Reply):
             self._send(outcome)
+        elif isinstance(outcome, Findings):
+            self._send(self.style.success(outcome.show()))
+        elif isinstance(outcome, Submitted):  # it has the same form in all versions
+            cluster = {} if self.draft is None else {"cluster": self.context.cluster.cluster_id}
+            self._send(Reply(outcome.status, JSON, failure((outcome.code, outcome.text), outcome.data | cluster)))
         elif is_forecast(self.request):
             self._send(self.style.success(NO_WRITE))
         elif self.draft is not None and self.draft.commands:
@@ -94,15 +100,10 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
-        if isinstance(error, Foreseen):
-            self._send(self.style.success(error.picture))
-            return
         note_invalid(self.context, self.request, error)
         if isinstance(error, Denied) and not is_forecast(self.request):
             self.context.note_refusal(self.request, str(error))
-        if isinstance(error, Submitted) and self.draft is not None:
-            error.data["cluster"] = self.context.cluster.cluster_id
-        if isinstance(error, Submitted | PartlyWritten | Doubted):  # they have the same form in all versions
+        if isinstance(error, PartlyWritten | Doubted):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
             return
         reply = self.style.failure(error, self.request.path, self.context.wall_clock())
@@ -142,7 +143,7 @@ class Call(msgspec.Struct, eq=False):
         explain: Callable[[NacosCoreError], Exception] | None = None,
     ) -> Deferred:
         """Append a command to the log and answer with ``show(outcome)`` once it is applied."""
-        self.context.writes.propose(command, self.when_done(show, explain), self.request)
+        self.context.writes.propose(command, self.when_done(show, explain), self.request, self.answer)
         return DEFERRED
 
     def note(self, action: str, object: str, detail: str = "", change: str = "") -> None:

@@ -29,13 +29,14 @@ from functools import partial
 from typing import Any, Final, Literal, NamedTuple, TypeAlias, overload
 
 from nacos_core._core import HttpRequest
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
 from nacos_core.server.parameters import Declaration, Parameters, declarations, plan
 from nacos_core.server.response_styles import EXPECTED_ERRORS, style_of
 from nacos_core.server.responses import Reply, RestResult
 
-type Outcome[T] = T | RestResult[T] | Reply | Deferred
+type Outcome[T] = T | RestResult[T] | Reply | Deferred | Unapplied
 """Return value of a handler whose data has the type ``T``."""
 
 type Access = Literal["open", "identity", "permission", "reader", "administrator"]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from nacos_core.server.metrics import Family
     from nacos_core.server.push.long_poll import WaitingRequest
     from nacos_core.server.samples import Samples
-    from nacos_core.server.writes import Step
+    from nacos_core.server.steps import Step
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import OpenProcess, RandomBytes, ThreadRunner

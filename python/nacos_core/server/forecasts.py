@@ -1,7 +1,7 @@
 """How a request asks for its forecast, and how it is bound to one (docs/reference/objections.md).
 
 A forecast is the request itself below another path, so a member of an earlier release cannot take it for a write. It
-passes the handler and the stages of the real write, and ends where that would go to the log.
+passes the handler of the real write, and is a dry run there (``Writes.dry_run``).
 """
 
 from typing import Final
@@ -10,21 +10,14 @@ from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.names import SEEN_HEADER
 from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Coded, NacosCoreError
-from nacos_core.results.meetings import Picture
+from nacos_core.results.meetings import Forecast
 from nacos_core.server.responses import CONFLICT
 
 FORECAST_PATH: Final = "/nacos/v3/console/forecast/"
 """It takes the place of `/nacos/v3/` in the path of a write."""
-NO_WRITE: Final = Picture("none", is_unchanged=True)
+NO_WRITE: Final = Forecast(is_unchanged=True, seen="none")
 """The forecast of a request whose handler answers without a write."""
-
-
-class Foreseen(NacosCoreError):
-    """Ends a request for a forecast. It is an error, so that no handler goes on as if it had written."""
-
-    def __init__(self, picture: Picture) -> None:
-        super().__init__("this is only a forecast")
-        self.picture = picture
+CHANGED_SINCE: Final = "nothing was written, because something has changed since the forecast"
 
 
 class Outdated(NacosCoreError, Coded):

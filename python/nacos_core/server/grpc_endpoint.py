@@ -29,7 +29,7 @@ from nacos_core.errors import (
     ParameterRefused,
 )
 from nacos_core.replication.commands import Command
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.context import Context
@@ -95,7 +95,7 @@ class GrpcCall(msgspec.Struct, eq=False):
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"
-        data: object = error.data if isinstance(error, Submitted | Doubted) else None
+        data: object = error.data if isinstance(error, Doubted) else None
         if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
             data = {"kind": error.wire_kind}
         fail(self.context, self.request, self.response_type, code, text, self.request_id, data)
@@ -116,7 +116,12 @@ class GrpcCall(msgspec.Struct, eq=False):
             else:
                 self.context.writes.receipts.finish(self.draft, partial(self._send_receipt, show(result)))
 
-        self.context.writes.propose(command, finish, self.request)
+        self.context.writes.propose(command, finish, self.request, self.divert)
+
+    def divert(self, answer: Unapplied) -> None:
+        """Send the response for a write that was stored for a review."""
+        assert isinstance(answer, Submitted), "gRPC has no dry runs"
+        fail(self.context, self.request, self.response_type, answer.status, answer.text, self.request_id, answer.data)
 
     def _send_receipt(self, fields: dict[str, object], receipt: Receipt) -> None:
         receipt.cluster = self.context.cluster.cluster_id

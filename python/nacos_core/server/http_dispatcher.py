@@ -15,7 +15,7 @@ from nacos_core._core import HttpRequest
 from nacos_core.common.names import CONFIRM_HEADER, ERROR_HEADER, REASON_HEADER
 from nacos_core.common.reasons import read_reason, with_reason
 from nacos_core.errors import Denied
-from nacos_core.results.meetings import Picture
+from nacos_core.results.meetings import Forecast
 from nacos_core.server import responses
 from nacos_core.server.access_notes import note_login, note_route_for_people
 from nacos_core.server.applications import has_open_routes, is_open, is_used_by_applications
@@ -132,7 +132,7 @@ class HttpDispatcher:
         elif (name := _find_cut_off(request, operations)) is not None:
             self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
         elif is_forecast(request) and not operation.endpoint.has_forecast:
-            self._send(request, Reply(200, responses.JSON, responses.success(Picture(""))))
+            self._send(request, Reply(200, responses.JSON, responses.success(Forecast())))
         elif CONFIRM_HEADER in request.headers or is_forecast(request) or read_seen(request):
             call = Call(self._context, request, operation.route.version, style_of(operation.route.path))
             run_confirmed(call, partial(operation.handle, self._context, request))

@@ -1,7 +1,7 @@
 """Tells the sender of a write what it has done, if the request asks for that (docs/reference/changes.md).
 
-The steps of the stage ``receipt`` fill in a draft while the writes of the request pass, and add their warnings at the
-end. Clients of Nacos never ask, so their answers stay as they are.
+The steps of the stage ``results`` fill in a draft while the writes of the request pass, and features add their
+warnings at the end. Clients of Nacos never ask, so their answers stay as they are.
 """
 
 import logging
@@ -68,6 +68,7 @@ class Receipts:
         self._background = background
         self._drafts = WeakValueDictionary[Request, Draft]()
         self.warners: list[Warn] = []
+        """Each returns warnings for the receipt of a request, after its last write. Features add theirs."""
 
     def begin(self, request: Request) -> Draft | None:
         """Return a draft if the request asks for a receipt. It lasts as long as the caller holds it."""

@@ -1,7 +1,7 @@
 """How a request asks for a review instead of a change, and how it is answered (docs/reference/review.md)."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 from urllib.parse import parse_qsl
 
 import msgspec
@@ -9,38 +9,54 @@ import msgspec
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.meetings import Meeting
 from nacos_core.errors import Coded, ConfigRefused, NacosCoreError
+from nacos_core.replication.proposals import Unapplied
 
 REVIEW_HEADER: Final = "nacos-review"
 """Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
 _NAMES: Final = frozenset({"review", "reviewAt", "reviewId"})
 
 
-class Submitted(NacosCoreError, Coded):
-    """The change was stored for review instead of being made. It is an error, so that nobody takes it for done."""
+class ReviewNeeded(NacosCoreError, Coded):
+    """A direct write to a protected namespace. Nothing was written."""
 
-    status = 202
-    code = (20202, "submitted for review")
+    status = 403
+    code = (20403, "namespace is protected")
 
-    def __init__(
-        self,
+
+class Submitted(Unapplied):
+    """The change was stored for review instead of being made.
+
+    It is sent like an error, so that no client takes it for done.
+    """
+
+    status: ClassVar[int] = 202
+    code: ClassVar[int] = 20202
+
+    text: str
+    data: dict[str, Any]
+
+    @classmethod
+    def of(
+        cls,
         id: int,
         state: str,
         change_id: str,
         text: str,
         warnings: Sequence[str] = (),
         meetings: Sequence[Meeting] = (),
-    ) -> None:
-        super().__init__(text)
-        self.data: dict[str, Any] = {"id": id, "state": state, "changeId": change_id}
+    ) -> Submitted:
+        """Build the answer for the request with this number."""
+        data: dict[str, Any] = {"id": id, "state": state, "changeId": change_id}
         if warnings:
-            self.data["warnings"] = list(warnings)
+            data["warnings"] = list(warnings)
         if meetings:
-            self.data["meetings"] = msgspec.to_builtins(meetings)
+            data["meetings"] = msgspec.to_builtins(meetings)
+        return cls(text, data)
 
     def with_warnings(self, warnings: Sequence[str]) -> Submitted:
         """Add warnings to the text and the data, and return this answer."""
         if warnings:
-            self.args = (str(self) + "".join(f" ({text})" for text in warnings),)
+            self.text += "".join(f" ({text})" for text in warnings)
             self.data["warnings"] = [*warnings, *self.data.get("warnings", ())]
         return self
 

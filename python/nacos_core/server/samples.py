@@ -15,7 +15,7 @@ from nacos_core._core import Hub
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.replication.proposals import Complete, Result
 from nacos_core.server.push.driver import Pushes
-from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.server.steps import Batch, Write
 from nacos_core.system.clock import WallClock, monotonic_seconds
 from nacos_core.system.resources import resident_bytes
 
@@ -112,14 +112,13 @@ class Samples:
         self._timed_count = 0
         self._write_seconds = 0.0
 
-    def time_write(self, write: Write) -> bool:
+    def time_write(self, write: Write) -> None:
         """Measure the time until a write is applied. Only one is measured at a time, so parallel writes pay nothing."""
         if not self._is_timing:
             self._is_timing = True
             write.complete = partial(self._end_timing, monotonic_seconds(), write.complete)
-        return True
 
-    def time_batch(self, batch: PlainWrites) -> bool:
+    def time_batch(self, batch: Batch) -> bool:
         """Measure the first write of a batch, like ``time_write``. No step follows that could give the batch back."""
         if not self._is_timing:
             self._is_timing = True

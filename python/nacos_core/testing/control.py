@@ -20,7 +20,7 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.context import Context
 from nacos_core.server.responses import JSON
-from nacos_core.server.writes import Step
+from nacos_core.server.steps import Step
 from nacos_core.settings import is_loopback
 from nacos_core.system.supervision import Starter
 from nacos_core.testing.faults import Fault

@@ -3,7 +3,7 @@
 import os
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -22,7 +22,7 @@ from nacos_core.server.context import Context
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
 from nacos_core.server.response_styles import RequestError, style_of
-from nacos_core.server.writes import Step, Write, passes_no_batch
+from nacos_core.server.steps import Step, Write, always
 from nacos_core.system.supervision import Starter
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
@@ -107,7 +107,7 @@ class Traffic:
     ) -> list[Step]:
         """Handle the events about requests. The node calls this when it is created."""
         self._node = _Interceptor(self, context, handlers, nursery, process_events)
-        return [Step("faults", self._require_leader, passes_batch=passes_no_batch)]
+        return [Step("admission", always, self._require_leader)]
 
     def confirm(self, confirm: Confirm, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Refuse a linearizable read while there is no leader. The node calls this."""
@@ -127,10 +127,10 @@ class Traffic:
             node.release_requests()
             node.process_events()
 
-    def _require_leader(self, write: Write) -> bool:
-        if any(self.faults.take(_WITHOUT_LEADER)):
+    def _require_leader(self, writes: Sequence[Write]) -> None:
+        is_sent = writes[0].origin != "embedded" and not writes[0].is_dry_run
+        if is_sent and any(self.faults.take(_WITHOUT_LEADER)):
             raise NotReady("no leader accepts writes at the moment, try again later")
-        return True
 
     def record(self, sent: Sent, time_ms: int, client: str) -> Request:
         """Add a request, and wake the tests that wait for it."""

@@ -21,7 +21,8 @@ from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_S
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.response_styles import style_of
-from nacos_core.server.writes import Step, Write, Writes
+from nacos_core.server.steps import Step, Write, always, one_by_one
+from nacos_core.server.writes import Writes
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
@@ -198,9 +199,8 @@ class Refusing:
         pass
 
 
-def encode_nothing(write: Write) -> bool:
+def encode_nothing(write: Write) -> None:
     write.entry = b"entry"
-    return True
 
 
 async def test_refused_commands_are_freed() -> None:
@@ -209,7 +209,7 @@ async def test_refused_commands_are_freed() -> None:
         async with trio.open_nursery() as nursery:
             background = World(nursery).background
             writes = Writes(cast("Consensus", Refusing()), background)
-            writes.open([Step("version", encode_nothing)])
+            writes.open([Step("entry", always, one_by_one(encode_nothing))])
             commands = [Large() for _ in range(3)]
             gone = [weakref.ref(each) for each in commands]
             reasons = await writes.apply_all(cast("list[Command]", commands), cast("HttpRequest", None), 2)

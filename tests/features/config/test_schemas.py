@@ -23,7 +23,7 @@ from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import Command
-from nacos_core.server.writes import Write
+from nacos_core.server.steps import Write
 from nacos_core.settings import Settings
 from nacos_core.system.services import OpenProcess
 from support.skipping_nodes import Machine, on_machine
@@ -357,69 +357,49 @@ async def test_too_long_content_is_refused_but_its_schema_is_checked() -> None:
 
 
 class Gate:
-    """A ``ContentValidator`` before a log that only records commands."""
+    """A ``ContentValidator`` that notes the results of its checks."""
 
     def __init__(self) -> None:
-        self.passed: list[Command] = []
-        self.results: list[Any] = []
-        self.processed = 0
+        self.results: list[NacosCoreError | None] = []
         hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         state = make_state_machine(hub, lambda: 1)
-        self.gate = ContentValidator(Strictness.ERROR, state, self.process_events, trio.lowlevel.open_process)
+        self.gate = ContentValidator(Strictness.ERROR, state, lambda: None, trio.lowlevel.open_process)
 
-    def process_events(self) -> None:
-        self.processed = len(self.results)
+    def list_work(self, command: Command) -> list[Any]:
+        return [each for each in self.gate.check([Write(command, "embedded", None).begin()]) if each]
 
-    def take(self, write: Write) -> bool:
-        self.passed.append(write.command)
-        return True
-
-    def write(self, command: Command) -> Write:
-        return Write(command, "embedded", None, self.results.append, iter((self.gate.check, self.take)))
-
-    def propose(self, content: str, schema: str | None = PORT) -> PublishConfig:
-        command = PublishConfig("public", "G", "a", content.encode(), "json" if schema else "text", schema=schema)
-        self.write(command).proceed()
-        return command
+    async def check(self, content: str, schema: str = PORT) -> None:
+        (work,) = self.list_work(PublishConfig("public", "G", "a", content.encode(), "json", schema=schema))
+        try:
+            self.results.append(await work())
+        except NacosCoreError as error:
+            self.results.append(error)
 
 
 async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
     world = Gate()
-    plain = world.propose("{}", None)
-    world.write(removal := RemoveConfig("public", "G", "a")).proceed()
-    assert world.passed == [plain, removal]
-    waiting = [world.propose('{"port": 1}') for _ in range(CHECKS_WAITING_COUNT_MAX)]
-    assert world.results == [None, None]
-    world.propose('{"port": 1}')
-    assert isinstance(world.results.pop(), Overloaded)
-    async with trio.open_nursery() as nursery:
-        nursery.start_soon(world.gate.run)
-        await world.gate.check_all(None, [world.write(waiting[0])])  # it waits for all the others
-        nursery.cancel_scope.cancel()
-    assert world.passed[2:] == waiting
-    assert world.processed == len(world.results), "each result is sent at once"
+    assert world.list_work(PublishConfig("public", "G", "a", b"{}", "text")) == []
+    assert world.list_work(RemoveConfig("public", "G", "a")) == []
+    async with trio.open_nursery() as running:
+        async with trio.open_nursery() as waiting:
+            for _ in range(CHECKS_WAITING_COUNT_MAX):
+                waiting.start_soon(world.check, '{"port": 1}')
+            await trio.testing.wait_all_tasks_blocked()
+            await world.check('{"port": 1}')
+            assert [type(each) for each in world.results] == [Overloaded]
+            running.start_soon(world.gate.run)
+        running.cancel_scope.cancel()
+    assert world.results[1:] == [None] * CHECKS_WAITING_COUNT_MAX
 
 
 async def test_stopping_node_refuses_waiting_checks() -> None:
     world = Gate()
-    outcomes: list[NacosCoreError] = []
-
-    async def check_all(command: Command) -> None:
-        try:
-            await world.gate.check_all(None, [world.write(command)])
-        except NacosCoreError as error:
-            outcomes.append(error)
-
     async with trio.open_nursery() as nursery, trio.open_nursery() as running:
         running.start_soon(world.gate.run)
-        hard = PublishConfig("public", "G", "a", b"1", "json", schema=branching("allOf"))
-        world.write(hard).proceed()
+        nursery.start_soon(world.check, "1", branching("allOf"))
         await trio.testing.wait_all_tasks_blocked(0.05)
-        world.propose('{"port": 1}')
-        nursery.start_soon(check_all, hard)
+        nursery.start_soon(world.check, '{"port": 1}')
         await trio.testing.wait_all_tasks_blocked(0.05)
         running.cancel_scope.cancel()
-    await check_all(hard)
-    world.propose('{"port": 1}')
-    assert [type(each) for each in world.results + outcomes] == [NotReady] * 5
-    assert world.passed == []
+    await world.check('{"port": 1}')
+    assert [type(each) for each in world.results] == [NotReady] * 3

@@ -16,7 +16,8 @@ from nacos_core.node import Node, run_node
 from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
 from nacos_core.server.feature import Feature
-from nacos_core.server.writes import STAGES, Step, Write, Writes
+from nacos_core.server.steps import HELD, STAGES, Step, Write, always, is_not_plain
+from nacos_core.server.writes import Writes
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.distro_nodes import Nodes, play
 from support.patience import PATIENCE_S
@@ -25,13 +26,12 @@ from support.wire import phrases
 from support.wire.client import GrpcConnection
 
 WAYS = {
-    "request": "age secrets objections steps review traces faults protections validation confirmation orphans "
-    "memory age-again version receipt audit timing log",
-    "client": "secrets traces faults protections validation confirmation memory age-again version timing log",
-    "embedded": "secrets protections validation confirmation orphans memory version log",
-    "node": "orphans memory version log",
-    "consequence": "review memory version log",
-    "forwarded": "memory age-again",
+    "request": "admission objections secrets rollout validation review conclusion orphans memory entry results log",
+    "client": "admission secrets validation memory entry results log",
+    "embedded": "admission secrets validation orphans memory entry log",
+    "node": "orphans memory entry log",
+    "consequence": "review memory entry log",
+    "forwarded": "memory entry",
 }
 
 
@@ -41,7 +41,6 @@ class Observer:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.ways: dict[Write, list[str]] = {}
         self.strays: list[bytes] = []
-        self.decide: Callable[[str, Write], bool] = lambda stage, write: True
         propose, open_writes = Replica.propose, Writes.open
 
         def watched(replica: Replica, entry: bytes, *more: Any) -> None:
@@ -53,14 +52,16 @@ class Observer:
             propose(replica, entry, *more)
 
         def open_with_own(writes: Writes, steps: Iterable[Step]) -> None:
-            open_writes(writes, [*steps, *(Step(stage, partial(self._see, stage)) for stage in reversed(STAGES))])
+            open_writes(
+                writes, [*steps, *(Step(stage, always, partial(self._see, stage)) for stage in reversed(STAGES))]
+            )
 
         monkeypatch.setattr(Replica, "propose", watched)
         monkeypatch.setattr(Writes, "open", open_with_own)
 
-    def _see(self, stage: str, write: Write) -> bool:
-        self.ways.setdefault(write, []).append(stage)
-        return self.decide(stage, write)
+    def _see(self, stage: str, writes: Iterable[Write]) -> None:
+        for write in writes:
+            self.ways.setdefault(write, []).append(stage)
 
     def take(self) -> list[tuple[str, str]]:
         """Check the ways of the writes since the last call, and return the origin and command of each."""
@@ -142,12 +143,12 @@ def test_records_of_versions_and_forwarded_writes_pass_their_stages(observer: Ob
 
 
 async def test_declared_step_refuses_single_bulk_and_embedded_writes() -> None:
-    def refuse_secrets(write: Write) -> bool:
-        if getattr(write.command, "content", b"") == b"secret":
+    def refuse_secrets(writes: Iterable[Write]) -> None:
+        if any(getattr(each.command, "content", b"") == b"secret" for each in writes):
             raise ConfigRefused("no secrets")
-        return True
 
-    async with open_with_user(Feature(steps=lambda host: [Step("validation", refuse_secrets)])) as (node, admin):
+    step = Step("validation", lambda it: is_not_plain(it) or it.publications.contains(b"secret"), refuse_secrets)
+    async with open_with_user(Feature(steps=lambda host: [step])) as (node, admin):
         assert "no secrets" in (await in_thread(admin.publish, "secret")).text
         assert "no secrets" in (await import_files(admin, {"a": "secret"})).text
         with pytest.raises(ConfigRefused, match="no secrets"):
@@ -155,36 +156,42 @@ async def test_declared_step_refuses_single_bulk_and_embedded_writes() -> None:
         assert node.hub.configs.count() == 0
 
 
-async def test_bulk_write_starts_only_after_all_checks(observer: Observer) -> None:
-    async def refuse_all(request: object, writes: Any) -> None:
-        raise ConfigRefused(f"{len(writes)} are too many")
+async def test_bulk_write_starts_only_after_all_checks() -> None:
+    async def refuse(count: int) -> None:
+        raise ConfigRefused(f"{count} are too many")
 
-    step = Step("validation", lambda write: True, refuse_all)
-    async with open_with_user(Feature(steps=lambda host: [step])) as (_, admin):
-        assert "2 are too many" in (await import_files(admin, {"a": "1", "b": "2"})).text
-        assert without_upkeep(observer.take()) == []
+    def is_short(write: Any) -> bool:
+        return is_not_plain(write) and len(getattr(write.command, "content", "none")) == 1
+
+    step = Step("conclusion", is_short, lambda writes: [None] * 100 + [partial(refuse, len(writes))])
+    async with open_with_user(Feature(steps=lambda host: [step])) as (node, admin):
+        assert "2 are too many" in (await import_files(admin, {"a": "1", "b": "long", "c": "3"})).text
+        assert node.hub.configs.count() == 0
 
 
 async def test_held_write_goes_on_at_the_next_step(observer: Observer) -> None:
-    add, held = trio.open_memory_channel[Write](2)
+    add, held = trio.open_memory_channel[tuple[Writes, Write]](2)
 
-    def hold(stage: str, write: Write) -> bool:
-        if stage != "validation":
-            return True
-        add.send_nowait(write)
-        return False
+    def declare(host: Any) -> list[Step]:
+        def hold(writes: Any) -> Any:
+            add.send_nowait((host.context.writes, writes[0]))
+            yield HELD
 
-    async with run_node(Settings(data=None, port=None)) as node, trio.open_nursery() as nursery:
-        observer.decide = hold
+        return [Step("memory", lambda it: is_not_plain(it) and it.origin == "embedded", hold)]
+
+    runtime = Runtime(features=(*FEATURES, Feature(steps=declare)))
+    async with run_node(Settings(data=None, port=None), runtime=runtime) as node, trio.open_nursery() as nursery:
         nursery.start_soon(node.config.publish, "a", "1")
         with trio.fail_after(PATIENCE_S):
-            (await held.receive()).resume()
+            writes, write = await held.receive()
+        assert node.hub.configs.count() == 0
+        writes.resume(write)
         node.process_events()
     assert without_upkeep(observer.take()) == [("embedded", "PublishConfig")]
 
 
 async def test_step_of_an_unknown_stage_stops_the_start() -> None:
-    feature = Feature(steps=lambda host: [Step("typo", lambda write: True)])
+    feature = Feature(steps=lambda host: [Step("typo", always, lambda writes: None)])
     with pytest.raises(ValueError, match="typo"):
         async with run_node(Settings(data=None, port=None), runtime=Runtime(features=(*FEATURES, feature))):
             pass

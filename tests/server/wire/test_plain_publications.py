@@ -16,14 +16,14 @@ from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Feature
-from nacos_core.server.writes import Step, passes_no_batch
+from nacos_core.server.steps import Step, always
 from nacos_core.system.memory import SMALLEST_SHARE
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, Team
 from support.wire.client import GrpcConnection, call_http
 
-ONE_BY_ONE = Feature(steps=lambda host: [Step("validation", lambda write: True, passes_batch=passes_no_batch)])
-"""A step that cannot check batches."""
+ONE_BY_ONE = Feature(steps=lambda host: [Step("validation", always, lambda writes: None)])
+"""A step that concerns every write."""
 JAVA = {"type": "text", "encryptedDataKey": "", "tag": None, "appName": "", "betaIps": ""}
 
 PLAIN = [
@@ -254,15 +254,6 @@ async def test_metric_counts_the_publications_of_batches():
             await post(node, V1, **fields)
         metrics = await in_thread(call_http, node.http_port, "GET", "/nacos/actuator/prometheus")
         assert re.search(r"(?m)^nacos_core_batched_publications_total 2(\.0)?$", metrics.text)
-
-
-async def test_step_without_a_check_of_batches_causes_a_warning(log, caplog):
-    async with open_connected(ONE_BY_ONE):
-        assert "passes_batch" not in caplog.text
-    async with open_connected(Feature(steps=lambda host: [Step("audit", lambda write: True)])) as (_, connection):
-        await publish(connection)
-    assert "a step lacks passes_batch: stages=audit" in caplog.text
-    assert not log.batched
 
 
 async def test_batches_stay_within_the_memory(log, monkeypatch):

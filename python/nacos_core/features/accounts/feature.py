@@ -31,7 +31,6 @@ from nacos_core.features.accounts.tasks.protection import AUTHENTICATION_TOPIC, 
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
-from nacos_core.server.writes import Step
 from nacos_core.system.services import SerialRunner
 
 
@@ -66,6 +65,12 @@ def _open(host: Host) -> None:
     host.context.cluster_query.answer(lost_instances.ENDANGERED_TOPIC, lost_instances.Losses(host.context).find)
     host.context.cluster_query.answer(AUTHENTICATION_TOPIC, lambda _: bool(host.settings.auth))
     host.context.standing.sources.append(host.keep(Protection(host)).list_troubles)
+    if host.settings.auth:
+        host.context.writes.receipts.warners += (
+            partial(rotation.warn_of_cut_off, host.context),
+            partial(revocations.warn_of_unreached, host),
+            partial(lost_instances.warn_of_lost_instances, host.context),  # the members have applied the command by now
+        )
 
 
 def _note_new_setting(context: Context) -> None:
@@ -82,14 +87,6 @@ async def _start(host: Host) -> None:
     await host.context.own(Protection).start()
 
 
-def _steps(host: Host) -> Iterator[Step]:
-    if host.settings.auth:
-        yield Step("receipt", None, warn=partial(rotation.warn_of_cut_off, host.context))
-        yield Step("receipt", None, warn=partial(revocations.warn_of_unreached, host))
-        # The step before has waited until the members have applied the command.
-        yield Step("receipt", None, warn=partial(lost_instances.warn_of_lost_instances, host.context))
-
-
 def _metrics(context: Context) -> Iterator[Family]:
     days = context.state[Accounts].tokens.count_days_left(context.wall_clock())
     text = "Days until the end of each access token that this member has seen in use since its start. Labels: token."
@@ -102,7 +99,6 @@ FEATURE: Final = Feature(
     endpoints=[login, console, users, roles, access_tokens, details, rotation, oidc],
     authenticator=_make_authenticator,
     open=_open,
-    steps=_steps,
     start=_start,
     metrics=_metrics,
 )

@@ -23,9 +23,10 @@ from nacos_core.features.ai.commands import COMMANDS
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.ownership import COPY_GROUPS
 from nacos_core.features.ai.state import Resources
+from nacos_core.features.config.questioned import is_questioned
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.writes import Step, has_no_own_writer
+from nacos_core.server.steps import Step
 
 _ABILITIES: Final = {
     "mcp": True,
@@ -48,8 +49,7 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    objector = RegistryObjector(host.context)
-    yield Step("objections", objector.check, objector.check_all, passes_batch=has_no_own_writer)
+    yield Step("objections", is_questioned, RegistryObjector(host.context).check)
 
 
 FEATURE: Final = Feature(

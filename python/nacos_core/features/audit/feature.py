@@ -17,7 +17,7 @@ from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import PlainWrites, Request, Step, Write
+from nacos_core.server.steps import Batch, Request, Step, Write, always, one_by_one
 
 
 def _make_recorder(basis: Basis) -> Recorder:
@@ -59,25 +59,20 @@ def _abandon(context: Context) -> None:
 def _steps(host: Host) -> Iterator[Step]:
     if host.settings.auth:
         given = host.context.own(Recorder), host.context.state
-        yield Step("audit", partial(_watch, *given), passes_batch=partial(_watch_batch, *given))
+        yield Step("results", always, one_by_one(partial(_watch, *given)), partial(_watch_batch, *given))
 
 
-def _watch(recorder: Recorder, state: StateMachine, write: Write) -> bool:
+def _watch(recorder: Recorder, state: StateMachine, write: Write) -> None:
     """Note the change of a write in the moment in which its own entry is applied."""
-    changes, observe_too, complete = [""], write.on_applied, write.complete
-
-    def observe() -> None:
-        changes.append((state[ChangeStore].find_latest() or ("",))[0])
-        if observe_too is not None:
-            observe_too()
-
+    if write.origin != "request":
+        return
+    changes, complete = [""], write.complete
     write.complete = _add_record(recorder, write.request, write.command, complete, changes)
     if write.complete is not complete:
-        write.on_applied = observe
-    return True
+        write.observers += (lambda: changes.append((state[ChangeStore].find_latest() or ("",))[0]),)
 
 
-def _watch_batch(recorder: Recorder, state: StateMachine, batch: PlainWrites) -> bool:
+def _watch_batch(recorder: Recorder, state: StateMachine, batch: Batch) -> bool:
     for number, entry in enumerate(batch.entries):
         request, command = batch.publications.request(number), state.decode_command(entry)
         batch.completes[number] = _add_record(recorder, request, command, batch.completes[number])

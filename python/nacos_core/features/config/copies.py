@@ -12,7 +12,7 @@ from nacos_core.results.config import BulkResult, Name
 
 if TYPE_CHECKING:
     from nacos_core.features.config.commands import PublishConfig
-    from nacos_core.replication.proposals import Result
+    from nacos_core.replication.proposals import Result, Unapplied
 
 
 CONCURRENT_COUNT = 64
@@ -43,7 +43,7 @@ class Runner(Protocol):
 
     async def apply_all(
         self, commands: Iterable[PublishConfig], at_once_count: int, is_last: Callable[[Result], bool]
-    ) -> list[Result]:
+    ) -> list[Result] | Unapplied:
         """See ``Writes.apply_all``."""
 
     async def for_each[Item](self, items: Iterable[Item], do: Callable[[Item], None]) -> None:
@@ -76,7 +76,7 @@ async def write(
     policy: Policy,
     runner: Runner,
     explain: Callable[[OverQuota], object] = str,
-) -> BulkResult:
+) -> BulkResult | Unapplied:
     """Publish the configurations in order, and remove the commands from the list.
 
     Args:
@@ -113,6 +113,8 @@ async def write(
                 copied.succ_count += 1
 
     results = await runner.apply_all(map(prepare, taken_from(commands)), 1 if aborts else CONCURRENT_COUNT, is_last)
+    if not isinstance(results, list):
+        return results
     for each in results:
         if isinstance(each, NacosCoreError) and not isinstance(each, _OF_ONE_CONFIG):
             raise explain_stop(each, [(f"{it.group}/{it.data_id}",) for it in names], results)

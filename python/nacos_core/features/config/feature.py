@@ -1,6 +1,7 @@
 """Configurations, with history, gray releases, schemas and quotas."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from nacos_core.common.strictness import Strictness
@@ -34,27 +35,28 @@ from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Setbacks
+from nacos_core.features.config.questioned import is_questioned
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.listening_origins import OriginKeeper
-from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
+from nacos_core.features.config.tasks.masks import MaskGuard, may_have_masks
 from nacos_core.features.config.tasks.objections import Objector
 from nacos_core.features.config.tasks.orphans import OrphanRemover
-from nacos_core.features.config.tasks.protections import Protections
+from nacos_core.features.config.tasks.protections import check_protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
-from nacos_core.features.config.templates.tasks.references import ReferenceGuard
+from nacos_core.features.config.templates.tasks.references import ReferenceGuard, may_be_template
 from nacos_core.features.config.transactions import Transaction
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step, has_no_own_writer, passes_every_batch, passes_no_batch
+from nacos_core.server.steps import Step, always, is_not_plain, one_by_one
 
 
 def _open(host: Host) -> None:
@@ -71,24 +73,18 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    # Where every batch passes, the step concerns only templates, encrypted versions, schemas, gray releases or named
-    # attributes. The core puts no such publication into a batch.
+    # The core puts no publication into a batch that has a template, an encrypted version, a schema, a gray release or
+    # named attributes.
     context = host.context
+    yield Step("objections", is_questioned, Objector(context).check)
     if context.authenticator is not None:
-        references = ReferenceGuard(context)
-        yield Step("secrets", references.check, references.check_all, passes_batch=passes_every_batch)
-    masks = MaskGuard(context)
-    yield Step("secrets", masks.check, masks.check_all, passes_batch=lacks_masks)
-    places = PlaceGuard(context)
-    yield Step("secrets", places.check, places.check_all, passes_batch=passes_every_batch)
-    objector = Objector(context)
-    yield Step("objections", objector.check, objector.check_all, passes_batch=has_no_own_writer)
-    protections = Protections(context.state, context.background)
-    yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
-    validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
-    batches = passes_every_batch if is_off else passes_no_batch
-    yield Step("validation", validator.check, validator.check_all, passes_batch=batches)
-    yield Step("orphans", OrphanRemover(context).watch, passes_batch=passes_every_batch)
+        yield Step("secrets", may_be_template, ReferenceGuard(context).check)
+    yield Step("secrets", may_have_masks, MaskGuard(context).check)
+    yield Step("secrets", may_be_template, PlaceGuard(context).check)
+    yield Step("validation", is_not_plain, one_by_one(partial(check_protections, context.state)))
+    is_off = host.settings.config_validation is Strictness.OFF
+    yield Step("validation", is_not_plain if is_off else always, context.own(ContentValidator).check)
+    yield Step("orphans", is_not_plain, one_by_one(OrphanRemover(context).watch))
 
 
 async def _start(host: Host) -> None:

@@ -9,7 +9,7 @@ from nacos_core.features.telemetry.api.sources import Sources
 from nacos_core.features.telemetry.tasks.slow_requests import run_slow_requests
 from nacos_core.server.context import Tracer
 from nacos_core.server.feature import Basis, Feature, Host
-from nacos_core.server.writes import Step, passes_no_batch
+from nacos_core.server.steps import Step, always, one_by_one
 
 
 def _make_tracer(basis: Basis) -> Tracer | None:
@@ -35,11 +35,11 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step("timing", host.samples.time_write, passes_batch=host.samples.time_batch)
+    yield Step("results", always, one_by_one(host.samples.time_write), host.samples.time_batch)
     if host.settings.otlp_endpoint:
         from nacos_core.features.telemetry.tasks.traces import Traces
 
-        yield Step("traces", host.context.own(Traces).trace_write, passes_batch=passes_no_batch)
+        yield Step("results", always, one_by_one(host.context.own(Traces).trace_write))
 
 
 async def _start(host: Host) -> None:

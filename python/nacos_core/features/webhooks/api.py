@@ -17,6 +17,7 @@ from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, Remov
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
@@ -87,7 +88,7 @@ class ChangedWebhook(DescribedWebhook):
 
 
 @endpoint(PUT(_PATH), access="administrator", response=_CHANGED, statuses=(404,), has_forecast=True)
-async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebhook:
+async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebhook | Unapplied:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
     if params.replaces_secret:
@@ -95,7 +96,9 @@ async def change_webhook(call: Call, params: ChangedWebhook) -> bool | AddedWebh
     webhooks = call.context.state[Webhooks]
     differences = params.name in webhooks.with_differences if params.differences is None else params.differences
     groups = webhooks.groups.get(params.name, ()) if params.groups is None else rules.read_groups(params.groups)
-    await call.context.writes.apply(ChangeTarget(target, groups, differences, params.replaces_secret), call.request)
+    command = ChangeTarget(target, groups, differences, params.replaces_secret)
+    if isinstance(outcome := await call.context.writes.apply(command, call.request), Unapplied):
+        return outcome
     return AddedWebhook(target.name, target.secret) if params.replaces_secret else True
 
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS
 from nacos_core.errors import MemberWasPaused
-from nacos_core.server.writes import PlainWrites, Request, Step, Write, passes_every_batch
+from nacos_core.server.steps import Batch, Request, Step, Write
 
 PAUSE_SECONDS_MIN: Final = WRITE_WAIT_SECONDS
 """A member whose timer is late by this much was paused."""
@@ -68,10 +68,7 @@ class Pauses:
 
     def steps(self) -> list[Step]:
         """Return the steps on the way to the log."""
-        return [
-            Step("age", self._check, self._check_all, passes_batch=self._passes_batch),
-            Step("age-again", self._check, passes_batch=passes_every_batch),
-        ]
+        return [Step(stage, self._is_too_old, _refuse) for stage in ("admission", "entry")]
 
     def _is_waking(self) -> bool:
         # After a pause, the task that reads the sockets may run before the timer.
@@ -88,14 +85,13 @@ class Pauses:
             return False
         return request.call <= self._last_old_calls.get(request.connection, request.call)
 
-    def _check(self, write: Write) -> bool:
-        if self._is_waking() or self._is_old(write.request):
-            raise MemberWasPaused(_REFUSAL)
-        return True
+    def _is_too_old(self, pending: Write | Batch) -> bool:
+        if isinstance(pending, Batch):
+            return self._is_waking()
+        # The program that embeds the node was paused together with it.
+        is_sent = pending.origin in ("request", "client", "forwarded") and not pending.is_dry_run
+        return is_sent and (self._is_waking() or self._is_old(pending.request))
 
-    async def _check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        if writes and writes[0].origin == "request":  # not a dry run
-            self._check(writes[0])
 
-    def _passes_batch(self, batch: PlainWrites) -> bool:
-        return not self._is_waking()
+def _refuse(writes: Sequence[Write]) -> None:
+    raise MemberWasPaused(_REFUSAL)

@@ -15,7 +15,6 @@ from nacos_core.client.administration.folders import plan as config_plan
 from nacos_core.client.administration.folders.describing import describe_plan
 from nacos_core.client.administration.folders.drift import Drift
 from nacos_core.client.administration.folders.line_ends import to_lf
-from nacos_core.client.administration.folders.meetings import Outlook
 from nacos_core.client.administration.folders.open_changes import OpenChange
 from nacos_core.client.administration.folders.plan import (
     APPLY_PATH,
@@ -46,6 +45,7 @@ from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
+from nacos_core.results.meetings import Forecast
 
 _NOT_ATOMIC: Final = (
     "changes are made one by one, not all or nothing, and cannot be taken back as a whole: "
@@ -176,24 +176,24 @@ class Run:
         if reveals and found.is_atomic:  # the plan has the contents already, but the audit log must record this
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
-        outlook = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
+        forecast = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
         drift = await config_drift.find_drift(server, found, exports.Reach(folder), is_author=terms is not None)
-        of_changes = [each for each in outlook.objections if each.code == "ends-change"]
+        of_changes = [each for each in forecast.objections if each.code == "ends-change"]
         drift = drift._replace(ended=[each.arguments["id"] for each in of_changes])
         if drift.is_doubtful and self._scope.get("accept_drift", "").strip() == drift.code:
             self._remote.accept(*(each.code for each in (*drift.objections, *of_changes)))
         shown = describe_plan(found, drift, opened, is_revealed=reveals)
-        shown.meetings = outlook.meetings
+        shown.meetings = forecast.meetings
 
         if self._scope.get("check", True):
             shown.errors, shown.warnings = await _check_contents(found)
         # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
-        shown.warnings += _warn_of_server(server, found, outlook, opened)
+        shown.warnings += _warn_of_server(server, found, forecast, opened)
         if drift.obstacle and drift.is_doubtful:
             shown.warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
-        objections = (*drift.objections, *outlook.objections, *self._list_objections(found))
+        objections = (*drift.objections, *forecast.objections, *self._list_objections(found))
         shown.objections = self._remote.select_unconfirmed(objections)
         return _Prepared(server, found, drift, opened, shown)
 
@@ -270,11 +270,12 @@ async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
     return errors, warnings
 
 
-def _warn_of_server(server: AnyServer, found: Plan, outlook: Outlook, opened: list[OpenChange]) -> Iterator[str]:
+def _warn_of_server(server: AnyServer, found: Plan, forecast: Forecast, opened: list[OpenChange]) -> Iterator[str]:
     """Name the meetings that the list of open changes lacks, and say if the server cannot apply a plan as a whole."""
-    listed = {each.id for each in opened} | {each.arguments.get("id") for each in outlook.objections}
-    yield from map(respell, list_warnings(each for each in outlook.meetings if each.id not in listed))
-    yield from outlook.warnings
+    listed = {each.id for each in opened} | {each.arguments.get("id") for each in forecast.objections}
+    yield from map(respell, list_warnings(each for each in forecast.meetings if each.id not in listed))
+    if forecast.refusal:
+        yield f"the server will refuse this apply: {forecast.refusal}"
     if not found.is_atomic:
         yield f"{_NOT_ATOMIC} ({server.kind})"
 

@@ -1,7 +1,7 @@
 """The fate of the open changes that a plan meets, as the server foresees it (docs/reference/git.md)."""
 
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from nacos_core.client.administration import forecasts
 from nacos_core.client.administration.changes import Changes
@@ -13,25 +13,16 @@ from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection
+from nacos_core.results.meetings import Forecast
 
 _CHECKED: Final = "invalid-syntax,undoes-change,unknown-namespace"
 """The plan finds these objections itself, also for Nacos or without the right to create namespaces."""
 
 
-class Outlook(NamedTuple):
-    """The effects of an apply on the open changes that it does not replace."""
-
-    meetings: list[Meeting]
-    objections: list[Objection]
-    warnings: list[str]
-    """All that is not among the meetings."""
-
-
 async def foresee(
     server: AnyServer, plan: Plan, changes: dict[str, Any], opened: list[OpenChange], terms: Terms
-) -> Outlook:
-    """Ask the server about the changes of a plan, and give each open change its meeting.
+) -> Forecast:
+    """Return the dry run of a plan without the open changes that it replaces, and give each other one its meeting.
 
     Args:
         opened: all of the server, with their effects.
@@ -43,11 +34,9 @@ async def foresee(
             flags = {"inSteps": has_steps, "folder": True, "force": _CHECKED}
             forecast = await forecasts.foresee(server.admin, changes, terms.get("at"), **flags)
     if forecast is None:
-        return Outlook([], [], [])
+        return Forecast()
     by_id = {each.id: each for each in opened}
     handled = {each.id for each in opened if each.effect in ("replaced", "repeated")}
-    if forecast.refusal and not handled:  # the apply first ends those that it replaces
-        return Outlook([], [], [f"the server will refuse this apply: {forecast.refusal}"])
     met_ids = {each.id for each in forecast.meetings}
     of_kept = [
         each for each in await _foresee_kept(server, plan, opened) if each.id not in met_ids or each.id not in by_id
@@ -58,7 +47,9 @@ async def foresee(
             change.meeting = meeting
         if change is not None and meeting.effect == "overwrites" and not change.is_of_folder:
             change.difference = await _read_difference(server, change)
-    return Outlook(meetings, [each for each in forecast.objections if each.arguments.get("id") not in handled], [])
+    objections = [each for each in forecast.objections if each.arguments.get("id") not in handled]
+    refusal = "" if handled else forecast.refusal  # the apply first ends those that it replaces
+    return Forecast(meetings=meetings, refusal=refusal, objections=objections)
 
 
 async def _foresee_kept(server: AnyServer, plan: Plan, opened: list[OpenChange]) -> list[Meeting]:

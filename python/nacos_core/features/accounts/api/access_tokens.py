@@ -4,16 +4,17 @@ from typing import Final
 
 from nacos_core.features.accounts.access_tokens import AccessToken, name_user
 from nacos_core.features.accounts.api.leftovers import end_leftovers
-from nacos_core.features.accounts.api.parameters import List, apply
+from nacos_core.features.accounts.api.parameters import Done, List, apply
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.succession import Succession
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.accounts import CreatedToken, ListedToken
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Parameters, text
-from nacos_core.server.responses import Page, RestResult
+from nacos_core.server.responses import Page
 
 _PATH: Final = "/nacos/v3/auth/token"
 
@@ -45,10 +46,11 @@ class OneToken(Parameters):
 
 
 @endpoint(DELETE(_PATH), access="administrator", response=str, has_forecast=True)
-async def remove_token(call: Call, asked: OneToken) -> RestResult[str]:
+async def remove_token(call: Call, asked: OneToken) -> Done:
     """Remove an access token and close its connections. This also succeeds if the token does not exist."""
     result = await apply(call, call.context.own(AccountService).build_remove_token(asked.name), "delete token ok!")
-    await end_leftovers(call, name_user(asked.name))
+    if not isinstance(result, Unapplied):
+        await end_leftovers(call, name_user(asked.name))
     return result
 
 

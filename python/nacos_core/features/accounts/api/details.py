@@ -4,7 +4,7 @@ from typing import Final
 
 from nacos_core.consensus.membership.topics import json_topic_without_question
 from nacos_core.features.accounts import rules
-from nacos_core.features.accounts.api.parameters import ROLE, apply
+from nacos_core.features.accounts.api.parameters import ROLE, Done, apply
 from nacos_core.features.accounts.api.users import OneUser
 from nacos_core.features.accounts.commands import DisableUser, EnableUser, LimitRole
 from nacos_core.features.accounts.state import Accounts
@@ -13,19 +13,18 @@ from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
-from nacos_core.server.responses import RestResult
 
 TOPIC: Final = json_topic_without_question("last-use", dict[str, int])
 
 
 @endpoint(POST("/nacos/v3/auth/user/disable"), access="administrator", response=str, has_forecast=True)
-async def disable_user(call: Call, asked: OneUser) -> RestResult[str]:
+async def disable_user(call: Call, asked: OneUser) -> Done:
     """Refuse the logins and tokens of a user, and close its connections. One administrator must remain."""
     return await apply(call, DisableUser(asked.user), "disable user ok!")
 
 
 @endpoint(POST("/nacos/v3/auth/user/enable"), access="administrator", response=str, has_forecast=True)
-async def enable_user(call: Call, asked: OneUser) -> RestResult[str]:
+async def enable_user(call: Call, asked: OneUser) -> Done:
     """Accept a disabled user again."""
     return await apply(call, EnableUser(asked.user), "enable user ok!")
 
@@ -36,7 +35,7 @@ class LimitedRole(Parameters):
 
 
 @endpoint(PUT("/nacos/v3/auth/role/networks"), access="administrator", response=str)
-async def limit_role(call: Call, asked: LimitedRole) -> RestResult[str]:
+async def limit_role(call: Call, asked: LimitedRole) -> Done:
     """Let the permissions of a role hold only in some networks."""
     rules.check_role_changeable(asked.role)
     return await apply(call, LimitRole(asked.role, rules.read_networks(asked.networks)), "limit role ok!")

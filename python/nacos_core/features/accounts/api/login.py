@@ -8,7 +8,7 @@ import msgspec
 
 from nacos_core._core import PLACEHOLDER_TOKEN
 from nacos_core.domain.accounts import ADMINISTRATOR
-from nacos_core.features.accounts.api.parameters import apply
+from nacos_core.features.accounts.api.parameters import Done, apply
 from nacos_core.features.accounts.identity import read_login
 from nacos_core.features.accounts.limits import UNCHECKED_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
@@ -18,7 +18,7 @@ from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import CLIENT, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text
-from nacos_core.server.responses import Reply, RestResult, rest_result
+from nacos_core.server.responses import Reply, rest_result
 
 _WRONG: Final = "User not found! Please check user exist or password is right!"
 
@@ -62,7 +62,7 @@ def log_in(call: Call, asked: Login) -> Reply | Deferred:
 
 
 @endpoint(POST("/nacos/v3/auth/user/logout"), access="identity", response=str)
-async def log_out(call: Call) -> RestResult[str]:
+async def log_out(call: Call) -> Done:
     """End the session of this request on all members."""
     if call.context.authenticator is None:
         return rest_result("logout ok!")

@@ -8,6 +8,7 @@ from nacos_core.common.diagnostics import refusal
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.listing import matches_pattern
 from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.call import Call
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, Parameters, text
@@ -35,15 +36,18 @@ class List(Parameters):
         return cut_page(found, self.page_no, min(self.page_size, limits.ACCOUNTS_PAGE_SIZE_MAX))
 
 
-async def apply(call: Call, command: Command, message: str, *, is_taken: bool = False) -> RestResult[str]:
+type Done = RestResult[str] | Unapplied
+
+
+async def apply(call: Call, command: Command, message: str, *, is_taken: bool = False) -> Done:
     """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused.
 
     ``is_taken``: a refusal means that the name of the new token exists.
     """
     try:
-        await call.context.writes.apply(command, call.request)
+        outcome = await call.context.writes.apply(command, call.request)
     except CommandRefused as error:
         if is_taken:
             raise type(error)(refusal("name-taken", error)) from None
         raise
-    return rest_result(message)
+    return outcome if isinstance(outcome, Unapplied) else rest_result(message)

@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.diagnostics import refusal
-from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, List, apply
+from nacos_core.features.accounts.api.parameters import OPTIONAL_ROLE, OPTIONAL_USER, ROLE, USER, Done, List, apply
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts, Permission
@@ -13,7 +13,7 @@ from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
-from nacos_core.server.responses import Page, Reply, RestResult
+from nacos_core.server.responses import Page, Reply
 
 
 class RoleOfUser(msgspec.Struct):
@@ -43,7 +43,7 @@ class GrantedRole(Parameters):
     response=str,
     has_forecast=True,
 )
-async def grant_role(call: Call, asked: GrantedRole) -> RestResult[str]:
+async def grant_role(call: Call, asked: GrantedRole) -> Done:
     """Grant a role to a user. A role exists while a user has it."""
     return await apply(call, call.context.own(AccountService).build_bind_role(asked.role, asked.user), "add role ok!")
 
@@ -60,7 +60,7 @@ class RevokedRole(Parameters):
     response=str,
     has_forecast=True,
 )
-async def revoke_role(call: Call, asked: RevokedRole) -> RestResult[str]:
+async def revoke_role(call: Call, asked: RevokedRole) -> Done:
     """Revoke a role of a user, or delete the role with its permissions."""
     command = call.context.own(AccountService).build_unbind_role(asked.role, asked.user)
     return await apply(call, command, f"delete role of user {asked.user} ok!")
@@ -125,7 +125,7 @@ class NewPermission(OnePermission):
     response=str,
     has_forecast=True,
 )
-async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
+async def grant_permission(call: Call, asked: NewPermission) -> Done:
     """Grant a permission to a role."""
     # The role of a group needs no stored user, so its first permission creates it.
     is_of_group = any(role == asked.role for _, role in call.context.settings.group_roles)
@@ -144,7 +144,7 @@ async def grant_permission(call: Call, asked: NewPermission) -> RestResult[str]:
     response=str,
     has_forecast=True,
 )
-async def revoke_permission(call: Call, asked: OnePermission) -> RestResult[str]:
+async def revoke_permission(call: Call, asked: OnePermission) -> Done:
     """Revoke exactly this permission of a role."""
     command = call.context.own(AccountService).build_revoke_permission(asked.role, asked.resource, asked.action)
     return await apply(call, command, "delete permission ok!")

@@ -7,18 +7,19 @@ import msgspec
 from nacos_core.domain.accounts import ADMINISTRATOR, PASSWORD_CHARACTERS_MIN
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.api.leftovers import end_leftovers
-from nacos_core.features.accounts.api.parameters import OPTIONAL_USER, USER, List, apply
+from nacos_core.features.accounts.api.parameters import OPTIONAL_USER, USER, Done, List, apply
 from nacos_core.features.accounts.rules import AccountRefused, check_password
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
 from nacos_core.features.accounts.succession import Succession
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server import responses
 from nacos_core.server.authorization import check_user
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, text
 from nacos_core.server.response_styles import MissingParameter
-from nacos_core.server.responses import Page, Reply, RestResult
+from nacos_core.server.responses import Page, Reply
 
 _EXISTS: Final = Reply(200, responses.JSON, responses.failure((409, ADMINISTRATOR_EXISTS)))
 """Nacos sends it with status 200."""
@@ -62,7 +63,7 @@ class NewUser(Parameters):
     access="administrator",
     response=str,
 )
-async def create_user(call: Call, asked: NewUser) -> RestResult[str]:
+async def create_user(call: Call, asked: NewUser) -> Done:
     """Create a user. Without a role the user has no permissions."""
     password, password_hash = asked.secret
     accounts = call.context.own(AccountService)
@@ -109,7 +110,7 @@ class NewPassword(Parameters):
 
 
 @endpoint(PUT("/nacos/v1/auth/users", audience=CONSOLE), PUT("/nacos/v3/auth/user"), access="identity", response=str)
-async def change_password(call: Call, asked: NewPassword) -> RestResult[str]:
+async def change_password(call: Call, asked: NewPassword) -> Done:
     """Change the password of a user. Tokens for the old one become invalid.
 
     Users can change their own password, the administrator can change all.
@@ -142,12 +143,12 @@ class RemovedUser(OneUser):
     response=str,
     has_forecast=True,
 )
-async def remove_user(call: Call, asked: RemovedUser) -> RestResult[str]:
+async def remove_user(call: Call, asked: RemovedUser) -> Done:
     """Remove a user. The tokens of the user become invalid. This also succeeds if the user does not exist."""
     accounts = call.context.own(AccountService)
     existed = accounts.known.password_hash(asked.user) is not None
     result = await apply(call, accounts.build_remove_user(asked.user), "delete user ok!")
-    if existed and not asked.keeps_ownership:
+    if existed and not asked.keeps_ownership and not isinstance(result, Unapplied):
         await end_leftovers(call, asked.user)
     return result
 

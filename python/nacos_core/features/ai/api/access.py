@@ -17,7 +17,7 @@ from nacos_core.features.ai.kind import Actor, Kind
 from nacos_core.features.ai.ownership import is_withheld
 from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.server.access_notes import note_need
 from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may
 from nacos_core.server.authorization import Kind as PermissionKind
@@ -145,12 +145,14 @@ class Target:
         self,
         action: str,
         edit: Edit,
-        finish: Callable[[Resource | Exception], None],
+        finish: Callable[[Resource | Unapplied | Exception], None],
         *,
         creates: bool = False,
         tries_count: int = AI_TRIES_COUNT,
     ) -> None:
-        """Append a change to the log, and call ``finish`` with an error or the new resource (the old one if removed).
+        """Append a change to the log, and call ``finish`` with the new resource (the old one if removed).
+
+        ``finish`` may get an error instead, or the answer to a dry run or a review.
 
         Args:
             action: for the audit log, which also gets the names of the versions that change.
@@ -190,7 +192,7 @@ class Target:
         if command is None:
             complete(None)
         else:
-            context.writes.propose(command, complete, self.request)
+            context.writes.propose(command, complete, self.request, finish)
 
     def reply_to_change(
         self,
@@ -201,9 +203,11 @@ class Target:
     ) -> None:
         """Make a change that may create the resource, and answer a gRPC request."""
 
-        def finish(result: Resource | Exception) -> None:
+        def finish(result: Resource | Unapplied | Exception) -> None:
             if isinstance(result, Exception):
                 call.fail(result)
+            elif isinstance(result, Unapplied):
+                call.divert(result)
             else:
                 call.answer(**show(result))
 
@@ -220,9 +224,16 @@ class Target:
     ) -> Deferred:
         """Make a change, and answer an HTTP request with ``show(resource)`` or the error."""
         answer = call.when_done(show)
-        self.change(
-            action, edit, lambda each: call.fail(each) if isinstance(each, Exception) else answer(each), creates=creates
-        )
+
+        def finish(result: Resource | Unapplied | Exception) -> None:
+            if isinstance(result, Exception):
+                call.fail(result)
+            elif isinstance(result, Unapplied):
+                call.answer(result)
+            else:
+                answer(result)
+
+        self.change(action, edit, finish, creates=creates)
         return DEFERRED
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from functools import partial
 from typing import Final, Literal
 
 from nacos_core.common.decoding import DECODING_ERRORS
@@ -17,11 +16,9 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.config.commands import DescribeConfig
 from nacos_core.features.config.edits import find_config_edits
 from nacos_core.features.config.gray_commands import PublishGray, RemoveGray
-from nacos_core.features.config.questioned import is_questioned
 from nacos_core.server.authorization import may
 from nacos_core.server.context import Context
-from nacos_core.server.objections import is_own_writer
-from nacos_core.server.writes import Request, Write
+from nacos_core.server.steps import Request, Write
 
 type _Effect = Literal["drops", "changes", "moves", "copy", "unread"]
 
@@ -41,27 +38,21 @@ class RegistryObjector:
     def __init__(self, context: Context) -> None:
         self._context, self._state = context, context.state
 
-    def check(self, write: Write) -> bool:
-        """Hold a write that replaces a configuration of the registry until its objections are known."""
-        if not any(self._list_contents(write)):
-            return True
-        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """See ``Step.check_all``."""
-        if request is None or not writes:
-            return
-        contents, found = dict[Key, bytes | None](), list[Objection]()
-        await self._context.background.for_each(writes, lambda each: contents.update(self._list_contents(each)))
-        await self._context.background.for_each(
-            contents, lambda key: found.extend(self._object(request, key, contents))
-        )
-        writes[0].objections += tuple(found)
+    def check(self, writes: Sequence[Write]) -> Iterator[None]:
+        """Object to writes that replace configurations of the registry."""
+        request, contents = writes[0].request, dict[Key, bytes | None]()
+        assert request is not None, "only requests pass this stage"
+        for write in writes:
+            if own := dict(self._list_contents(write)):
+                contents |= own
+                write.reads_content = True
+            yield
+        for key in contents:
+            writes[0].findings.objections += self._object(request, key, contents)
+            yield
 
     def _list_contents(self, write: Write) -> Iterator[tuple[Key, bytes | None]]:
         """Yield the configurations of the registry that a write sets, with None for a removal."""
-        if write.request is None or not is_questioned(write.command, is_own_writer(write.request)):
-            return
         configs = self._state.hub.configs
         for edit in find_config_edits(write.command, self._state):
             is_formal = not isinstance(edit, DescribeConfig | PublishGray | RemoveGray)

@@ -17,12 +17,14 @@ from nacos_core.features.ai.api.parameters import MESSAGE, any_of, both
 from nacos_core.features.ai.kind import Actor, rank
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, choose_version
 from nacos_core.features.ai.state import Resource
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.ai import Status
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed, flag, text
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError
+from nacos_core.server.review_terms import Submitted
 
 BATCH_SKILLS_COUNT_MAX: Final = 100
 
@@ -108,14 +110,14 @@ def _add(kind: PackageKind, asked: Upload, package: _Package, before: Resource, 
     return after
 
 
-async def _store(kind: PackageKind, asked: Upload, package: _Package) -> str:
+async def _store(kind: PackageKind, asked: Upload, package: _Package) -> str | Unapplied:
     """Store one package, and return its name."""
     target, done = copy.copy(asked.target), trio.Event()
     target.name = kind.read_name(package.files)
     _check_secrets(package.files)
-    results: list[Resource | Exception] = []
+    results: list[Resource | Unapplied | Exception] = []
 
-    def finish(result: Resource | Exception) -> None:
+    def finish(result: Resource | Unapplied | Exception) -> None:
         results.append(result)
         done.set()
 
@@ -124,10 +126,10 @@ async def _store(kind: PackageKind, asked: Upload, package: _Package) -> str:
     await done.wait()
     if isinstance(result := results.pop(), Exception):
         raise result
-    return target.name
+    return result if isinstance(result, Unapplied) else target.name
 
 
-async def _upload_one(call: Call, kind: PackageKind, asked: Upload) -> str:
+async def _upload_one(call: Call, kind: PackageKind, asked: Upload) -> str | Unapplied:
     async with _open(call, kind, asked.body) as found:
         packages = [each for each in found.values() if each.files]
         if len(packages) > 1:
@@ -137,13 +139,13 @@ async def _upload_one(call: Call, kind: PackageKind, asked: Upload) -> str:
 
 
 @endpoint(POST(*both("/skills/upload")), access="permission", response=str, statuses=(409,), has_forecast=True)
-async def upload_skill(call: Call, asked: SkillUpload) -> str:
+async def upload_skill(call: Call, asked: SkillUpload) -> str | Unapplied:
     """Store the skill in an archive as its draft, and return its name."""
     return await _upload_one(call, SKILL, asked)
 
 
 @endpoint(POST(*both("/agentspecs/upload")), access="permission", response=str, statuses=(409,), has_forecast=True)
-async def upload_agent_spec(call: Call, asked: Upload) -> str:
+async def upload_agent_spec(call: Call, asked: Upload) -> str | Unapplied:
     """Store the agent spec in an archive as its draft, and return its name."""
     return await _upload_one(call, AGENT_SPEC, asked)
 
@@ -157,7 +159,10 @@ async def upload_skills(call: Call, asked: SkillUpload) -> object:
             name, code, reason = folder.rstrip("/").rpartition("/")[2], "SUCCESS", None
             try:
                 name = SKILL.read_name(package.files)
-                succeeded.append(await _store(SKILL, asked, package))
+                if isinstance(stored_name := await _store(SKILL, asked, package), Submitted):
+                    code, reason = "UPLOAD_FAILED", stored_name.text  # clients do not get it yet
+                else:
+                    succeeded.append(stored_name)
             except EXPECTED_ERRORS as error:
                 code, reason = "UPLOAD_FAILED", str(error)
                 await trio.lowlevel.checkpoint()

@@ -6,7 +6,7 @@ from typing import Final
 
 from nacos_core.features.changes.list.api import changes, keys, planned, receipts
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.writes import Step, has_no_own_writer
+from nacos_core.server.steps import Step, is_of_own_writer, one_by_one
 
 
 def _open(host: Host) -> None:
@@ -14,7 +14,7 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step("receipt", partial(receipts.name_change, host.context), passes_batch=has_no_own_writer)
+    yield Step("results", is_of_own_writer, one_by_one(partial(receipts.name_change, host.context)))
 
 
 FEATURE: Final = Feature(endpoints=[changes, planned], open=_open, steps=_steps)

@@ -1,6 +1,6 @@
 """Rollouts of changes in steps, which stop themselves."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -17,7 +17,7 @@ from nacos_core.features.changes.rollouts.tasks.starting import start_planned
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.push.long_poll import WaitingRequest
-from nacos_core.server.writes import Step, Write
+from nacos_core.server.steps import Batch, Step, Write
 
 
 def _find_step(rollouts: Rollouts, key: Key) -> int | None:
@@ -28,20 +28,21 @@ def _open(host: Host) -> None:
     host.context.release_steps[RELEASE] = partial(_find_step, host.state[Rollouts])
     host.keep(Notes(host.state[Rollouts]))
     host.context.cluster_query.answer(forecast.TOPIC, partial(forecast.answer_member, host.context))
+    host.context.writes.receipts.warners.append(partial(_end_before_answer, host))
+
+
+async def _end_before_answer(host: Host, draft: object) -> list[str]:
+    """Keep the word of a receipt at once. Its sender may act on "this write aborts it" in the next moment."""
+    await end_disturbed(host)
+    return []
+
+
+def _has_plan(pending: Write | Batch) -> bool:
+    return isinstance(pending, Write) and pending.plan is not None
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    async def start(request: object, writes: Sequence[Write]) -> None:
-        if any(each.plan for each in writes[:1]):
-            await start_planned(host.context, writes)
-
-    async def end_before_answer(draft: object) -> list[str]:
-        """Keep the word of a receipt at once. Its sender may act on "this write aborts it" in the next moment."""
-        await end_disturbed(host)
-        return []
-
-    yield Step("steps", None, start)
-    yield Step("receipt", None, warn=end_before_answer)
+    yield Step("rollout", _has_plan, lambda writes: [partial(start_planned, host.context, each) for each in writes])
 
 
 async def _start(host: Host) -> None:

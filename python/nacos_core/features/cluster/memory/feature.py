@@ -13,7 +13,7 @@ from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step
+from nacos_core.server.steps import Step, always
 from nacos_core.system.resources import memory_bytes_max, warn_of_reservation_limit
 
 
@@ -27,7 +27,7 @@ def _open(host: Host) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     admission = host.context.own(MemoryAdmission)
-    yield Step("memory", admission.admit, stop=admission.stop, passes_batch=admission.passes_batch)
+    yield Step("memory", always, admission.admit, admission.admit_batch)
 
 
 async def _start(host: Host) -> None:

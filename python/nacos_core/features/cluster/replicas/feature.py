@@ -12,7 +12,7 @@ from nacos_core.features.cluster.replicas.tasks.versions import Versions
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step
+from nacos_core.server.steps import Step
 
 
 def _open(host: Host) -> None:
@@ -41,7 +41,7 @@ async def _start(host: Host) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     versions = host.context.own(Versions)
-    yield Step("version", partial(versions.admit, host.context.writes), passes_batch=versions.passes_batch)
+    yield Step("entry", versions.concerns, versions.admit)
 
 
 def _metrics(context: Context) -> Iterator[Family]:

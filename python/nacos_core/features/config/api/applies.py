@@ -1,14 +1,12 @@
 """Endpoints that apply a set of changes all or nothing: at once, or in steps (docs/reference/git.md)."""
 
-from collections.abc import Sequence
 from functools import partial
-from typing import Final
+from typing import Final, Unpack
 
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
-from nacos_core.common.objections import Objection
 from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config import rules
@@ -22,8 +20,9 @@ from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, a
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
+from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change, has_right
 from nacos_core.features.values.changes import ValueChange
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.meetings import Forecast
 from nacos_core.results.rollouts import StartedChange
@@ -34,7 +33,7 @@ from nacos_core.server.parameters import Body, Parameters, composed, flag, optio
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import wants_review
-from nacos_core.server.writes import Label
+from nacos_core.server.writes import WriteOptions
 
 _NAMED_CONFLICTS_COUNT: Final = 10
 _ATTRIBUTE_NAMES: Final = frozenset(each.name for each in ATTRIBUTES.values())
@@ -107,7 +106,7 @@ class Apply(Parameters):
     statuses=(409,),
     has_forecast=True,
 )
-async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
+async def apply_changes(call: Call, asked: Apply) -> ApplySummary | Unapplied:
     """Publish and remove configurations all or nothing, unless one has changed since the caller read it."""
     command = await _build_apply(call, asked, await _read_set(call, asked, ChangeSet))
     return await apply_checked(call, await prepare_apply(call, command))
@@ -115,16 +114,17 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
 
 class ForeseenApply(Apply):
     has_steps: bool = flag("inSteps", "The changes would be rolled out.")
-    is_checked: bool = flag("check", "Also raise the other refusals of the apply, if the user may make it.")
+    is_checked: bool = flag("check", "Answer with the refusal of the apply as an error.")
 
 
 @endpoint(
     POST("/nacos/v3/admin/change/forecast", "/nacos/v3/console/change/forecast"), access="permission", response=Forecast
 )
 async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
-    """Return the objections to an apply and its effects on the open changes, and write nothing. It needs the right `r`.
+    """Return the dry run of an apply: its refusal, objections and effects on open changes. It needs the right `r`.
 
-    The revisions are ignored. With the parameters of a review or a time, the answer is that for such an apply.
+    The revisions are ignored, and so is the protection of a namespace, because a plan precedes the review. With
+    the parameters of a review or a time, the answer is that for such an apply.
     """
     context, request = call.context, call.request
     await context.writes.confirm()
@@ -132,17 +132,17 @@ async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
     command.check_limits()
     await context.background.for_each(command.edits(), lambda each: check(context, request, "r", "config", each.key))
     command = rebase_apply(context.state, command)
+    may_write = all(may(context, request, "w", "config", each.key) for each in command.edits())
+    may_write &= all(has_right(call, "w", each.namespace, each.name) for each in command.values)
     plan = RolloutPlan() if asked.has_steps else None
-    forecast = await context.writes.foresee(command, request, plan)
-    if asked.is_checked and forecast.refusal:
-        raise CommandRefused(forecast.refusal)
-    if forecast.refusal:
-        return forecast
-    may_write = not command.values and all(may(context, request, "w", "config", each.key) for each in command.edits())
-    if asked.is_checked and may_write and not forecast.is_unchanged:
-        await context.writes.check([await prepare_apply(call, command)], request)
-    objections = await context.writes.find_objections(command, request, plan, forecast.objections)
-    return msgspec.structs.replace(forecast, objections=objections)
+    found = await context.writes.dry_run([command], request, plan=plan, skips_unchanged=True)
+    # The refusal of a content may tell of templates and secrets that only their writers can try out.
+    if found.obstacle is None or not (may_write or isinstance(found.obstacle, CommandRefused)):
+        return found.show()
+    refusal = _hide_usage(call, command, found.obstacle)
+    if asked.is_checked:
+        raise refusal
+    return found.show(str(refusal))
 
 
 class ApplyInSteps(Apply):
@@ -156,13 +156,13 @@ class ApplyInSteps(Apply):
     statuses=(409,),
     has_forecast=True,
 )
-async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
+async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange | Unapplied:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
     wanted = await _read_set(call, asked, PlannedChangeSet)
     warnings: list[str] = []
-    number = await write_apply(
-        call, await prepare_apply(call, await _build_apply(call, asked, wanted)), wanted.plan, warnings
-    )
+    command = await prepare_apply(call, await _build_apply(call, asked, wanted))
+    if isinstance(number := await write_apply(call, command, warnings, plan=wanted.plan), Unapplied):
+        return number
     return StartedChange(call.context.state[ChangeStore].find_id(f"rollout-{number}"), number, warnings)
 
 
@@ -261,9 +261,11 @@ async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:
     return command
 
 
-async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
+async def apply_checked(call: Call, command: ApplyChanges, **options: Unpack[WriteOptions]) -> ApplySummary | Unapplied:
     """Make an apply of ``prepare_apply``, or store it for review."""
-    name = f"apply-{await write_apply(call, command, None)}"
+    if isinstance(number := await write_apply(call, command, **options), Unapplied):
+        return number
+    name = f"apply-{number}"
     record = call.context.state[ChangeStore].find(name)
     record = record or Record((name,), "apply", call.context.wall_clock(), command.source_user, command.message)
     created, changed, removed = (sum(each.operation == letter for each in record.configs) for letter in "IUD")
@@ -282,37 +284,34 @@ async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
 
 
 async def write_apply(
-    call: Call,
-    command: ApplyChanges,
-    plan: RolloutPlan | None,
-    warnings: list[str] | None = None,
-    *,
-    label: Label | None = None,
-    objections: Sequence[Objection] = (),
-) -> int:
+    call: Call, command: ApplyChanges, warnings: list[str] | None = None, **options: Unpack[WriteOptions]
+) -> int | Unapplied:
     """Make a checked apply, and return its number or that of its rollout. See ``Writes.apply_all``."""
-    context, request = call.context, call.request
+    context, request, plan = call.context, call.request, options.get("plan")
     if wants_review(request):
-        if command.values:
-            await context.writes.check([command])
         # A request waits, while others work on.
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None and plan is None else None
     notes = [auditor.watch(request, each) for each in command.edits()] if auditor is not None else []
-    (result,) = await context.writes.apply_all(
-        [command], request, 1, plan=plan, label=label, warnings=warnings, objections=objections
-    )
+    results = await context.writes.apply_all([command], request, 1, warnings=warnings, **options)
+    if isinstance(results, Unapplied):
+        return results
+    (result,) = results
     if isinstance(result, CasMismatch):
         await _refuse_conflicts(call, command)
         raise RequestError(409, CONFLICT, "nothing was applied: a configuration has changed since it was read")
     if isinstance(result, NacosCoreError):
-        namespaces = command.namespaces()
-        raise hide_usage(config_reader(context, request), namespaces[0] if len(namespaces) == 1 else ANY, result)
+        raise _hide_usage(call, command, result)
     await context.background.for_each(filter(None, notes), lambda note: note(None, f"apply-{result}"))
     for each in describe_items(command, result, is_rollout=plan is not None):
         call.note(*each)
     assert isinstance(result, int), "the outcome is a number"
     return result
+
+
+def _hide_usage(call: Call, command: ApplyChanges, error: NacosCoreError) -> Exception:
+    namespaces = command.namespaces()
+    return hide_usage(config_reader(call.context, call.request), namespaces[0] if len(namespaces) == 1 else ANY, error)
 
 
 async def _refuse_conflicts(call: Call, command: ApplyChanges) -> None:

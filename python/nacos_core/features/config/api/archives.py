@@ -28,6 +28,7 @@ from nacos_core.features.config.api.viewing import note_reveal
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
@@ -173,10 +174,11 @@ class Import(CopyTarget):
     statuses=(200,),
     has_forecast=True,
 )
-async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
+async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult] | Unapplied:
     """Publish the configurations of an archive of either layout."""
     try:
-        result = await _import(call, asked)
+        if isinstance(result := await _import(call, asked), Unapplied):
+            return result
         has_left_out = any(each.message for each in result.fail_data)  # the others exist, and the policy keeps them
         return rest_result(result, f"Import Completed {'With Failures' if has_left_out else 'Successfully'}")
     except NotCopied as error:
@@ -208,7 +210,7 @@ async def unpack_upload(call: Call, packed: bytes) -> Archive:
     return await call.context.background.compute(bytes_max, archive.unpack, packed, bytes_max)
 
 
-async def _import(call: Call, asked: Import) -> BulkResult:
+async def _import(call: Call, asked: Import) -> BulkResult | Unapplied:
     packed, policy = read_upload(call, asked)
     async with call.context.background.archive:
         return await _unpack(call, asked, packed, policy)
@@ -240,7 +242,7 @@ def describe_refusal(error: InvalidParameter) -> str:
     return f"{error}{detail}"
 
 
-async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> BulkResult:
+async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> BulkResult | Unapplied:
     """Publish the configurations in the archive. Only one archive is in memory at a time."""
     background = call.context.background
     unpacked = await unpack_upload(call, packed)
@@ -274,6 +276,8 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         ):  # the code of Nacos would say that the archive is broken
             raise
         raise NotCopied(responses.PARSING_FAILED, str(error)) from None
+    if isinstance(copied, Unapplied):
+        return copied
     copied.fail_data += refused + [Name(each.data_id, each.group, each.why) for each in unpacked.absent]
     copied.unrecognized_count = len(unpacked.unrecognized)
     copied.unrecognized_data = [{"itemName": name} for name in unpacked.unrecognized]

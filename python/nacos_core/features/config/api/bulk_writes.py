@@ -7,11 +7,11 @@ from nacos_core.common.objections import Objection
 from nacos_core.domain.config.rules import read_message
 from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.config.edits import ConfigEdit
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.results.changes import BulkKind
 from nacos_core.server.call import Call
 from nacos_core.server.review_terms import read_terms
-from nacos_core.server.writes import Label
+from nacos_core.server.steps import Label
 
 
 async def apply_bulk(
@@ -22,11 +22,11 @@ async def apply_bulk(
     at_once_count: int,
     is_last: Callable[[Result], bool] = lambda result: False,
     objections: Sequence[Objection] = (),
-) -> list[Result]:
+) -> list[Result] | Unapplied:
     """Make the writes as ``Writes.apply_all`` does."""
     label = label_bulk(call, kind, author)
     return await call.context.writes.apply_all(
-        commands, call.request, at_once_count, is_last, label=label, objections=objections
+        commands, call.request, at_once_count, is_last, label=label, known_objections=objections
     )
 
 

@@ -28,7 +28,7 @@ from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.server.authorization import config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
@@ -244,7 +244,7 @@ class RemovedConfigs(Parameters):
     response=bool,
     has_forecast=True,
 )
-async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult[bool]:
+async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult[bool] | Unapplied:
     """Remove configurations by their ids. Ids of other namespaces than the named one are ignored, like unknown ids."""
     check_same_namespace(call, asked.namespace)
     _refuse_gray_removal(call)
@@ -259,6 +259,8 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
 
     commands = map(build, each_found(search))
     results = await apply_bulk(call, "removal", asked.author, commands, _WRITES_AT_ONCE_COUNT, is_error)
+    if isinstance(results, Unapplied):
+        return results
     for result in results:
         if isinstance(result, NacosCoreError):
             raise explain_stop(result, names, results)

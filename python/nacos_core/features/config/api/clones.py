@@ -19,6 +19,7 @@ from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.config import BulkResult
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -65,10 +66,11 @@ class Clone(CopyTarget):
     response=BulkResult,
     statuses=(200,),
 )
-async def clone_configs(call: Call, asked: Clone) -> Reply | RestResult[BulkResult]:
+async def clone_configs(call: Call, asked: Clone) -> Reply | RestResult[BulkResult] | Unapplied:
     """Copy configurations into a namespace. The body names them by their ids."""
     try:
-        return rest_result(await _clone(call, asked), "Clone Completed Successfully")
+        result = await _clone(call, asked)
+        return result if isinstance(result, Unapplied) else rest_result(result, "Clone Completed Successfully")
     except NotCopied as error:
         name = (TARGET_INPUT if "/console/" in call.request.path else NAMESPACE_INPUT).name
         has_target = not call.request.parameters.keys().isdisjoint((TARGET_INPUT.name, NAMESPACE_INPUT.name, "tenant"))
@@ -77,7 +79,7 @@ async def clone_configs(call: Call, asked: Clone) -> Reply | RestResult[BulkResu
         return refuse(call, error)
 
 
-async def _clone(call: Call, asked: Clone) -> BulkResult:
+async def _clone(call: Call, asked: Clone) -> BulkResult | Unapplied:
     background = call.context.background
     policy = check_target(call, asked)
     chosen = await background.run_in_thread(_decode_chosen, asked.chosen)

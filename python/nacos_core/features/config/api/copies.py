@@ -27,12 +27,13 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.versions import list_differences
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.results.changes import BulkKind
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
 from nacos_core.server.authorization import author_of, check, check_namespace, config_reader, may, may_view
 from nacos_core.server.call import Call
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.objections import is_own_writer, read_confirmed, require_confirmed
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
@@ -122,7 +123,7 @@ async def write_copies(
     commands: list[PublishConfig],
     policy: Policy,
     objections: Sequence[Objection] = (),
-) -> BulkResult:
+) -> BulkResult | Unapplied:
     """Publish the copies: for our own writers all or nothing, and for the tools of Nacos one by one, as it does.
 
     Args:
@@ -130,7 +131,6 @@ async def write_copies(
 
     Raises:
         ConfigRefused, CommandRefused: a content is invalid, or one of the copies would be refused. Nothing was written.
-        Submitted: the sender has asked for a review.
     """
     context, request = call.context, call.request
     explain = partial(hide_usage, config_reader(context, request), asked.namespace)
@@ -141,8 +141,10 @@ async def write_copies(
             return await copies.write(commands, policy, _Runner(call, kind, asked.author, ()), explain)
         await context.writes.confirm()
         whole, result = await _join(call, commands, policy, asked.author)
-        if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
-            await context.writes.apply_all(plan(), request, 1, objections=objections)
+        if wants_review(request):  # the reviewer sees what the policy would write now
+            submitted = await context.writes.apply_all(plan(), request, 1, known_objections=objections)
+            assert isinstance(submitted, Unapplied), "no write for a review is applied"
+            return submitted
         await _check_together(call, plan())
         equal_count = await _drop_equal(call, commands, whole) if policy is Policy.OVERWRITE else 0
         if not commands:
@@ -152,13 +154,21 @@ async def write_copies(
             return result
         if not _fits_one_entry(call, whole):
             objections = [*objections, _NOT_ATOMIC]
-        elif await _has_effect(call, whole):  # otherwise an apply would be listed as a change
+        elif whole.changes:
             await context.background.run_steps(whole.fill_all(context.state))
-            await write_apply(call, whole, None, label=label_bulk(call, kind, asked.author), objections=objections)
-            return result
-        result = await copies.write(commands, policy, _Runner(call, kind, asked.author, objections), explain)
-        result.succ_count += equal_count
-        return result
+            # An apply without an effect would be listed as a change. For a user who may only write, "unchanged" would
+            # confirm a guess of the contents.
+            is_known = all(each.base and may_view(context, request, each.command.key) for each in whole.changes)
+            label = label_bulk(call, kind, asked.author)
+            answer = await write_apply(call, whole, label=label, known_objections=objections, skips_unchanged=is_known)
+            if not isinstance(answer, Unapplied):
+                return result
+            if is_forecast(request):
+                return answer
+        copied = await copies.write(commands, policy, _Runner(call, kind, asked.author, objections), explain)
+        if not isinstance(copied, Unapplied):
+            copied.succ_count += equal_count
+        return copied
     except (ConfigRefused, OverQuota) as error:
         raise explain(error) from None
 
@@ -211,13 +221,6 @@ async def _drop_equal(call: Call, commands: list[PublishConfig], whole: ApplyCha
     return equal_count
 
 
-async def _has_effect(call: Call, whole: ApplyChanges) -> bool:
-    """Return True also if the user may only write, because "unchanged" would confirm a guess of the contents."""
-    if not all(each.base and may_view(call.context, call.request, each.command.key) for each in whole.changes):
-        return True
-    return bool(whole.changes) and not (await call.context.writes.foresee(whole, call.request)).is_unchanged
-
-
 def _fits_one_entry(call: Call, whole: ApplyChanges) -> bool:
     """Return whether the new contents, and those that an undo needs, are within the limits of an apply."""
     if len(whole.changes) > CHANGES_COUNT_MAX:
@@ -256,7 +259,7 @@ class _Runner:
 
     async def apply_all(
         self, commands: Iterable[PublishConfig], at_once_count: int, is_last: Callable[[Result], bool]
-    ) -> list[Result]:
+    ) -> list[Result] | Unapplied:
         return await self._apply(commands, at_once_count, is_last)
 
 

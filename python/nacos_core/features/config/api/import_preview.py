@@ -10,7 +10,7 @@ from nacos_core.common.reasons import read_reason
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive import ArchiveRefused
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
-from nacos_core.errors import CommandRefused, ConfigRefused, InvalidParameter
+from nacos_core.errors import CommandRefused, InvalidParameter
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
@@ -25,6 +25,7 @@ from nacos_core.server import responses
 from nacos_core.server.authorization import check, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
+from nacos_core.server.objections import Doubted
 from nacos_core.server.response_styles import RequestError
 
 _CONTENT_BYTES_MAX: Final = 4 * 1024 * 1024
@@ -150,11 +151,10 @@ async def _check_contents(call: Call, accepted: list[tuple[ImportedConfig, Publi
     """Return the refusal that the import would get for masks, syntax, schemas or places, and mark its causes."""
 
     async def find_refusal(commands: list[PublishConfig]) -> str:
-        try:
-            await call.context.writes.check(commands, call.request)
-        except (ConfigRefused, CommandRefused) as error:
-            return str(error)
-        return ""
+        found = await call.context.writes.dry_run(commands, call.request)
+        if found.obstacle is None and found.objections:
+            return str(Doubted(found.objections))
+        return str(found.obstacle or "")
 
     if refusal := await find_refusal([command for _, command in accepted]):
         with trio.move_on_after(_SEARCH_SECONDS):

@@ -14,7 +14,7 @@ from nacos_core.formats.content_types import TYPE_ALIASES, TYPES
 from nacos_core.replication.proposals import Result
 from nacos_core.server.feature import Host
 from nacos_core.server.response_styles import style_of
-from nacos_core.server.writes import PlainWrites
+from nacos_core.server.steps import Batch
 
 
 def take_plain_publications(host: Host) -> None:
@@ -42,7 +42,7 @@ def _publish(host: Host, publications: Publications) -> None:
         else:
             changes.refuse_publication(context, request, result)
 
-    batch = PlainWrites(publications, publications.commands(), [partial(answer, each) for each in numbers])
+    batch = Batch(publications, publications.commands(), [partial(answer, each) for each in numbers])
     if not context.writes.propose_batch(batch):
         for request in map(publications.request, numbers):
             host.handlers[type(request)](request)

@@ -11,7 +11,7 @@ from nacos_core.features.config.templates.value_uses import list_stored_referenc
 from nacos_core.features.values.state import Value, Values
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.context import Context
-from nacos_core.server.writes import Request
+from nacos_core.server.steps import Request
 
 _OF_OTHER_VERSION: Final = "(hidden, because this version is not served and may have secrets)"
 

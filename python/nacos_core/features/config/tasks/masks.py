@@ -1,6 +1,6 @@
 """The step of the stage ``secrets``: it refuses a mask that would replace a stored secret (reference/masking.md)."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -9,12 +9,11 @@ from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
-from nacos_core.replication.commands import Command
+from nacos_core.server.steps import Batch, Pause, Write
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import PlainWrites, Request, Write
 
 _MASK: Final = b"******"
 _PROMPTS_GROUP: Final = "nacos-ai-prompt"
@@ -36,30 +35,18 @@ class MaskGuard:
     def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: Write) -> bool:
-        """Pass a write on unless it may have a mask.
+    def check(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Raise ``ConfigRefused`` if a write would replace a secret."""
+        for write in writes:
+            suspects = self._find_suspects(write)
+            yield partial(self._refuse_losses, suspects) if suspects else None
 
-        Raises:
-            Overloaded: too many long requests are running.
-        """
-        command = write.command
-        if type(command) is PublishConfig and _MASK not in command.content:  # the frequent case
-            return True
-        if not (suspects := self._find_suspects(command)):
-            return True
-        return self._context.writes.hold(write, partial(self._refuse_losses, suspects))
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Raise ``ConfigRefused`` if any part of a bulk write would replace a secret."""
-        suspects: list[_Suspect] = []
-        await self._context.background.for_each(writes, lambda each: suspects.extend(self._find_suspects(each.command)))
-        await self._refuse_losses(suspects)
-
-    def _find_suspects(self, command: Command) -> list[_Suspect]:
+    def _find_suspects(self, write: Write) -> list[_Suspect]:
         state, suspects = self._context.state, []
-        for edit in find_config_edits(command, state):
+        for edit in find_config_edits(write.command, state):
             new = edit.new_version(state.hub.configs)
             if new is not None and _MASK in new.content and edit.group != _PROMPTS_GROUP:
+                write.reads_content = True
                 replaced = edit.replaced_versions(state.hub.configs)
                 suspects += [_Suspect(edit, new.content, new.type, old) for old in replaced]
         return suspects
@@ -77,9 +64,11 @@ class MaskGuard:
                 )
 
 
-def lacks_masks(batch: PlainWrites) -> bool:
-    """See ``Step.passes_batch``."""
-    return not batch.publications.contains(_MASK)
+def may_have_masks(pending: Write | Batch) -> bool:
+    """Return False for publications without asterisks, which are the frequent case."""
+    if isinstance(pending, Batch):
+        return pending.publications.contains(_MASK)
+    return type(pending.command) is not PublishConfig or _MASK in pending.command.content
 
 
 def _loses_secret(suspect: _Suspect, known: Collection[str]) -> bool:

@@ -19,7 +19,6 @@ from nacos_core.features.config.drift import object_to_drift
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.gray_commands import PublishGray, WithGray
-from nacos_core.features.config.questioned import is_questioned
 from nacos_core.features.config.tasks.syntax import SyntaxCheck
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.values.objections import object_to_value
@@ -28,12 +27,7 @@ from nacos_core.formats.validation.schema import explain_unenforced, is_schema
 from nacos_core.replication.commands import Command
 from nacos_core.server.authorization import may_enter, may_view
 from nacos_core.server.context import Context
-from nacos_core.server.objections import is_own_writer
-from nacos_core.server.writes import Request, Write
-
-
-def _is_questioned(write: Write) -> bool:
-    return write.request is not None and is_questioned(write.command, is_own_writer(write.request))
+from nacos_core.server.steps import Pause, Request, Write
 
 
 class Objector:
@@ -42,16 +36,12 @@ class Objector:
     def __init__(self, context: Context) -> None:
         self._context, self._state = context, context.state
 
-    def check(self, write: Write) -> bool:
-        """Hold a write of an own writer until its objections are known."""
-        if not _is_questioned(write):
-            return True
-        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
+    def check(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Add the objections to the findings."""
+        assert writes[0].request is not None, "only requests pass this stage"
+        yield partial(self._object, writes[0].request, writes)
 
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """See ``Step.check_all``."""
-        if request is None or not writes or not _is_questioned(writes[0]):
-            return
+    async def _object(self, request: Request, writes: Sequence[Write]) -> None:
         background, found, namespaces = self._context.background, list[Objection](), set[str]()
         syntax = SyntaxCheck(self._context, request)
         checks_syntax = not is_confirmed("invalid-syntax", writes[0].confirmed)
@@ -73,7 +63,7 @@ class Objector:
 
         await background.run_steps(scan())
         found += self._object_to_namespaces(request, namespaces)
-        writes[0].objections += (*found, *await syntax.run(is_bulk=len(writes) > 1))
+        writes[0].findings.objections += (*found, *await syntax.run(is_bulk=len(writes) > 1))
 
     def _object_to_edit(self, request: Request, write: Write, edit: ConfigEdit, new: NewVersion) -> Iterator[Objection]:
         if new.encrypted_data_key:

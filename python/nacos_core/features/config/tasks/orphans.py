@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.context import Context
     from nacos_core.server.receipts import Request
-    from nacos_core.server.writes import Write
+    from nacos_core.server.steps import Write
 
 _logger = logging.getLogger(__name__)
 
@@ -29,13 +29,12 @@ class OrphanRemover:
         self._writes = context.writes
         self._configs = context.hub.configs
 
-    def watch(self, write: Write) -> bool:
+    def watch(self, write: Write) -> None:
         """Delay the result of a write until its orphans have ended. It becomes ``OutcomeUnknown`` if one remains."""
         command, configs = write.command, self._configs
         if type(command) is PublishConfig and not (configs.gray_count() and configs.grays(*command.key)):
-            return True  # it removes nothing, and its key has no orphans that a new configuration could inherit
+            return  # it removes nothing, and its key has no orphans that a new configuration could inherit
         write.complete = partial(self._follow_up, command, write.request, write.complete, configs.last_event_id)
-        return True
 
     def _follow_up(
         self, command: Command, request: Request | None, complete: Complete, after_id: int, result: Result

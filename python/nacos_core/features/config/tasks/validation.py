@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import partial
 from hashlib import sha256
 from importlib.util import find_spec
+from math import inf
 from typing import Final
 
 import msgspec
@@ -21,7 +22,6 @@ from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
-from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.subjects import plan_check
 from nacos_core.features.values.filling import Filler
@@ -37,13 +37,11 @@ from nacos_core.formats.validation.schema import (
 )
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
-from nacos_core.server.writes import Request, Write
+from nacos_core.server.steps import Pause, Write
 from nacos_core.system.services import OpenProcess
 
 SCHEMA_ANSWER_SECONDS: Final = 15.0
 """Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
-SCHEMA_LOOKS_COUNT: Final = 256
-"""Configurations of a bulk write that are scanned for schemas before other tasks run."""
 CHECKS_SECONDS: Final = 300.0
 """Timeout for the validation of all contents of one request."""
 CHECKS_WAITING_COUNT_MAX: Final = 1024
@@ -127,34 +125,39 @@ class ContentValidator:
             self._fitting.add(digest)
         return verdict
 
-    def check(self, write: Write) -> bool:
-        """Hold a write until its contents are checked. An invalid one ends it with ``ConfigRefused``.
+    def check(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Validate the contents of writes, which start only if all are valid.
 
         Raises:
+            ConfigRefused: a content is invalid, or the checks take too long.
             Overloaded: too many are waiting.
             NotReady: the node is stopping.
         """
-        edits = find_config_edits(write.command, self._state)
-        filler = find_filler(write.command, self._state)
-        subjects = [subject for each in edits if (subject := self._plan(each, filler))]
-        if not subjects:
-            return True
-        queue = self._queue_of(subjects[0]) if len(subjects) == 1 else self._large
-        size = sum(len(each.content) for each in subjects)
+        deadline = inf
+        for write in writes:
+            if not (edits := find_config_edits(write.command, self._state)):
+                continue
+            filler = find_filler(write.command, self._state)
+            for edit in edits:
+                if (subject := self._plan(edit, filler)) is None:
+                    yield None
+                    continue
+                deadline = min(deadline, trio.current_time() + CHECKS_SECONDS)
+                yield partial(self._validate, subject, edit, filler, deadline)
 
-        def done(refused: NacosCoreError | None) -> None:
-            queue.waiting_bytes -= size
-            write.resume(refused or self._check_protections(edits))  # other writes went ahead meanwhile
-
-        self._refuse_if_stopped()
-        try:
-            if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
-                raise trio.WouldBlock
-            queue.add.send_nowait((partial(self._verdict, edits, filler), done))
-        except trio.WouldBlock:
-            raise Overloaded("too many contents wait to be checked, please try again later") from None
+    async def _validate(self, subject: Subject, edit: ConfigEdit, filler: Filler, deadline: float) -> None:
+        queue, size = self._queue_of(subject), len(subject.content)
+        is_full = queue.add.statistics().current_buffer_used >= CHECKS_WAITING_COUNT_MAX
+        if is_full or (queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX):
+            raise Overloaded("too many contents wait to be checked, please try again later")
         queue.waiting_bytes += size
-        return False
+        try:
+            with trio.move_on_at(deadline):
+                await self._check(queue, partial(self._check_edit, edit=edit, filler=filler))
+                return
+        finally:
+            queue.waiting_bytes -= size
+        raise _too_slow()
 
     def _plan(self, edit: ConfigEdit, filler: Filler) -> Subject | None:
         if isinstance(edit, Refill) or self._strictness is Strictness.OFF:  # a value cannot break the syntax
@@ -162,33 +165,6 @@ class ContentValidator:
             if new is None or not is_schema(new.schema):
                 return None
         return plan_check(self._hub, edit, filler)
-
-    def _check_protections(self, edits: Sequence[ConfigEdit]) -> ConfigRefused | None:
-        for each in edits:
-            if lost := check_protections(self._hub, each):
-                return lost
-        return None
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Validate a bulk write, which starts only if all its contents are valid.
-
-        Raises:
-            ConfigRefused: a content is invalid, or the checks take too long.
-            NotReady: the node is stopping.
-        """
-        with trio.move_on_after(CHECKS_SECONDS):
-            for number, (edit, filler) in enumerate(self._find_edits(writes)):
-                if number % SCHEMA_LOOKS_COUNT == 0:
-                    await trio.lowlevel.checkpoint()
-                if (subject := self._plan(edit, filler)) is not None:
-                    await self._check(self._queue_of(subject), partial(self._verdict, (edit,), filler))
-            return
-        raise _too_slow()
-
-    def _find_edits(self, writes: Sequence[Write]) -> Iterator[tuple[ConfigEdit, Filler]]:
-        for write in writes:
-            filler = find_filler(write.command, self._state)
-            yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
 
     async def inspect(self, subject: Subject, seconds: float) -> Verdict | None:
         """Return the verdict on a content, or None after ``seconds``."""
@@ -241,17 +217,6 @@ class ContentValidator:
             if done is not None:
                 self._deliver(done, NotReady(_STOPPING))
             self._drain(queue)
-
-    async def _verdict(
-        self, edits: Sequence[ConfigEdit], filler: Filler, process: SchemaProcess
-    ) -> NacosCoreError | None:
-        deadline = trio.current_time() + CHECKS_SECONDS
-        for edit in edits:
-            if trio.current_time() > deadline:
-                return _too_slow()
-            if refused := await self._check_edit(process, edit, filler):
-                return refused
-        return None
 
     async def _check_edit(self, process: SchemaProcess, edit: ConfigEdit, filler: Filler) -> NacosCoreError | None:
         subject = self._plan(edit, filler)

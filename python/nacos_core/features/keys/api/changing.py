@@ -7,13 +7,12 @@ import msgspec
 import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.common.meetings import Meeting
+from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
 from nacos_core.domain.rollouts.plan import parse_plan
-from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError, read_refusal
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, NacosCoreError
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, describe_items, name_apply
 from nacos_core.features.config.commands import PublishConfig
@@ -27,17 +26,19 @@ from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
 from nacos_core.formats.keys.objections import list_objections
 from nacos_core.replication.commands import md5
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest, KeyWarning
 from nacos_core.server.authorization import author_of, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.key_reader import KeyReader
-from nacos_core.server.objections import Doubted, read_confirmed, require_confirmed
 from nacos_core.server.parameters import Body, Input, Parameters, composed, flag, optional_text, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import Submitted, read_number, read_terms, wants_review
+from nacos_core.server.steps import Findings
+from nacos_core.server.writes import WriteOptions
 
 ATTEMPTS_COUNT_MAX: Final = 100
 """How often a change is computed while other writers come first."""
@@ -65,7 +66,7 @@ class ChangeKeys(Parameters):
 
 
 @endpoint(POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409), has_forecast=True)
-async def change_keys(call: Call, asked: ChangeKeys) -> KeysChanged:
+async def change_keys(call: Call, asked: ChangeKeys) -> KeysChanged | Unapplied:
     """Set and remove keys of a configuration as one change. All other bytes stay."""
     change = _Change(call, asked, _read_body(asked.body))
     turn = call.context.own(Turns).find(asked.config)
@@ -107,7 +108,7 @@ class _Change:
             user = author_of(call.context, call.request, terms.get("srcUser") or terms.get("src_user")) or ""
             self._later = Later(user, read_number(terms, "reviewId") or 0, read_number(terms, "reviewAt"))
 
-    async def attempt(self) -> KeysChanged | None:
+    async def attempt(self) -> KeysChanged | Unapplied | None:
         """Compute the change and make it. Return None if another write came first, and nothing was written."""
         start = self._find_start()
         if start.version is None:
@@ -120,30 +121,23 @@ class _Change:
             edits = ()
         answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(texts))
         command = self._build_command(start, start.version, edited.content)
-        writes, request, plan = self._context.writes, self._call.request, self._wanted.plan
+        options = WriteOptions(plan=self._wanted.plan, key_edits=edits, known_objections=objections)
+        options["skips_unchanged"] = True
         try:
-            forecast = await writes.foresee(command, request, plan, edits)
-            if self._find_start() != start:
-                return None
-            if forecast.refusal and self._is_dry_run:
-                raise CommandRefused(forecast.refusal)
-            if forecast.is_unchanged or self._is_dry_run:
-                answer.meetings = forecast.meetings
-                answer.warnings += forecast.warnings
-            if self._is_dry_run:
-                known = [*objections, *forecast.objections]
-                known += [] if forecast.is_unchanged else await self._check(command, answer)
-                answer.objections = await writes.find_objections(command, request, plan, known)
-            elif forecast.is_unchanged and not is_forecast(request):
-                require_confirmed([*objections, *forecast.objections], read_confirmed(request))
-            else:
-                await self._write(command, edits, answer, objections)
-        except Submitted as submitted:
-            raise _add_warnings(submitted.with_warnings(texts), warnings) from None
+            found = await (self._try_out if self._is_dry_run else self._write)(command, options, answer)
         except (CommandRefused, ConfigRefused) as error:
             if isinstance(error, CasMismatch) or self._find_start() != start:
                 return None
             raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
+        if isinstance(found, Submitted):
+            return _add_warnings(found.with_warnings(texts), warnings)
+        if isinstance(found, Findings):
+            if is_forecast(self._call.request):
+                return found
+            if self._find_start() != start:
+                return None
+            answer.meetings, answer.objections = found.meetings, found.objections
+            answer.warnings += list_warnings(found.meetings)
         answer.coded_warnings = _code_warnings(answer.warnings, warnings, answer.meetings)
         return answer
 
@@ -192,42 +186,39 @@ class _Change:
         # The MD5 of a publication would not do as the condition: it also suits a configuration that was removed.
         return ApplyChanges([ConfigChange(publication, start.revision)], self._message, self._author)
 
-    async def _check(self, command: PublishConfig | ApplyChanges, answer: KeysChanged) -> list[Objection]:
-        """Raise the refusal that a write would get, and return the objections to its places."""
-        context = self._context
-        if isinstance(command, ApplyChanges):
-            await context.background.run_steps(command.fill_all(context.state))
-            if refusal := command.find_quota_refusal(context.hub):
-                raise read_refusal(refusal.kind, refusal.text)
-        answer.state = "checked"
-        try:
-            await context.writes.check([command], self._call.request)
-        except Doubted as doubted:
-            return doubted.objections
-        return []
+    async def _try_out(
+        self, command: PublishConfig | ApplyChanges, options: WriteOptions, answer: KeysChanged
+    ) -> Findings:
+        """Make a dry run, and raise the refusal that the write would get."""
+        request = self._call.request
+        found = await self._context.writes.dry_run([command], request, **options)
+        # The console shows the diff first, and then offers the review that a protected namespace needs.
+        if refusal := found.obstacle if "x-nacos-console" in request.headers else found.refusal:
+            raise refusal
+        if not found.is_unchanged:
+            answer.state = "checked"
+        return found
 
     async def _write(
-        self,
-        command: PublishConfig | ApplyChanges,
-        edits: tuple[KeyEdit, ...],
-        answer: KeysChanged,
-        objections: list[Objection],
-    ) -> None:
+        self, command: PublishConfig | ApplyChanges, options: WriteOptions, answer: KeysChanged
+    ) -> Unapplied | None:
         context, request, plan = self._context, self._call.request, self._wanted.plan
         auditor = context.auditor if request.user is not None and plan is None else None
         note = auditor.watch(request, command.edits()[0]) if auditor and isinstance(command, ApplyChanges) else None
-        (result,) = await context.writes.apply_all(
-            [command], request, 1, plan=plan, warnings=answer.warnings, key_edits=edits, objections=objections
-        )
+        results = await context.writes.apply_all([command], request, 1, warnings=answer.warnings, **options)
+        if isinstance(results, Unapplied):
+            return results
+        (result,) = results
         if isinstance(result, NacosCoreError):
             raise result
-        assert isinstance(command, ApplyChanges), "a write for later ends with an error"
+        assert isinstance(command, ApplyChanges), "a write for later is not applied"
         if note is not None:
             note(None, f"apply-{result}")
         for each in describe_items(command, result, is_rollout=plan is not None):
             self._call.note(*each)
         answer.change_id = context.state[ChangeStore].find_id(name_apply(result, is_rollout=plan is not None))
         answer.state = "done" if plan is None else "running"
+        return None
 
 
 def _merge_edits(start: Start, edited: EditedKeys) -> tuple[KeyEdit, ...]:

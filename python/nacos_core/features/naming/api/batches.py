@@ -28,6 +28,7 @@ from nacos_core.features.naming.api.parameters import (
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, ChangeInstances
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
@@ -121,14 +122,16 @@ class Selected(Parameters):
 
 
 @endpoint(POST("/nacos/v3/console/ns/instance/batch"), access="permission", response=str, has_forecast=True)
-async def change_selected(call: Call, asked: Selected) -> str:
+async def change_selected(call: Call, asked: Selected) -> str | Unapplied:
     """Take instances offline, bring them online, or remove them. The node goes on if the caller disconnects."""
     if asked.operation not in ("enable", "disable", "remove"):
         raise RequestError(400, VALIDATION, "Param 'operation' must be enable, disable or remove.")
     if not 0 < len(asked.instances) <= SELECTED_COUNT_MAX:
         raise RequestError(400, VALIDATION, f"Param 'instances' must list 1 to {SELECTED_COUNT_MAX} instances.")
     stopped = () if asked.operation == "enable" else asked.instances
-    check_last_serving(call, asked.service, [(it.ip, it.port, it.cluster_name or DEFAULT_CLUSTER) for it in stopped])
+    places = [(it.ip, it.port, it.cluster_name or DEFAULT_CLUSTER) for it in stopped]
+    if forecast := check_last_serving(call, asked.service, places):
+        return forecast
     commands: list[ChangeMetadata | DeregisterPersistent] = []
     addresses: list[str] = []
 
@@ -161,6 +164,7 @@ async def apply_changes(
     joined = [ChangeInstances(*by, list(commands[start : start + EDITS_COUNT_MAX])) for start in starts]
     names = [addresses[start : start + EDITS_COUNT_MAX] for start in starts]
     results = await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT, is_error)
+    assert not isinstance(results, Unapplied), "its handlers end their forecasts, and instances have no review"
     for result in results:
         if isinstance(result, NacosCoreError):
             raise explain_stop(result, names, results)

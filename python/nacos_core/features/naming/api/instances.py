@@ -31,6 +31,7 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.api.services import find_service
 from nacos_core.features.naming.changes import InstanceName, Pairs, SetHealth, UpdateInstance
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, PATCH, PUT, endpoint
 from nacos_core.server.parameters import (
@@ -104,7 +105,7 @@ class ChangedInstance(Parameters):
     statuses=(404,),
     has_forecast=True,
 )
-def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
+def update_instance(call: Call, asked: ChangedInstance) -> Deferred | Unapplied:
     """Set the given fields of an instance, which need not be registered. Other fields keep their value."""
     name = _instance_to_change(call, asked.service, asked.ip, asked.port, asked.cluster)
     if _is_weight_valid(asked.weight) and find_service(call, asked.service) is None:  # Nacos names the weight first
@@ -113,8 +114,7 @@ def update_instance(call: Call, asked: ChangedInstance) -> Deferred:
     stops = asked.enabled is False or asked.weight == 0
     stopped = [(name.ip, name.port, name.cluster_name)] if stops else []
     ends_drain = asked.enabled and is_drained(call, asked.service, name.ip, name.port)
-    check_last_serving(call, asked.service, stopped, goes_on=not ends_drain)
-    return _update(call, asked, name)
+    return check_last_serving(call, asked.service, stopped, goes_on=not ends_drain) or _update(call, asked, name)
 
 
 class OneInstance(Parameters):

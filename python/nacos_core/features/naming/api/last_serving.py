@@ -7,25 +7,25 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.common.objections import Objection
 from nacos_core.domain.naming.model import Instance
-from nacos_core.results.meetings import Picture
 from nacos_core.server.call import Call
-from nacos_core.server.forecasts import Foreseen, is_forecast
+from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.objections import read_confirmed, require_confirmed
+from nacos_core.server.steps import Findings
 
 _read_instances = msgspec.json.Decoder(list[Instance]).decode
 
 
 def check_last_serving(
     call: Call, service: Key, stopped: Iterable[tuple[str, int, str]], *, goes_on: bool = False
-) -> None:
-    """End a forecast, and refuse an unconfirmed write of the console. Call it before anything is changed.
+) -> Findings | None:
+    """Return the answer to a forecast, and refuse an unconfirmed write of the console. Call it before any change.
 
     Args:
         stopped: address, port and cluster of the instances that get no requests afterwards.
         goes_on: the rest of the handler only proposes a write, so a forecast without an objection goes on to that.
     """
     if "x-nacos-console" not in call.request.headers and not is_forecast(call.request):
-        return
+        return None
     instances = _read_instances(call.context.hub.naming.all_instances(*service))
     serving = {(it.ip, it.port, it.cluster) for it in instances if it.healthy and it.enabled and it.weight > 0}
     objections = []
@@ -33,5 +33,6 @@ def check_last_serving(
         text = f"no other instance of {service[2]} is serving, so calls to it will fail"
         objections.append(Objection("last-serving", text, "start another instance first", "/".join(service)))
     if is_forecast(call.request) and (objections or not goes_on):
-        raise Foreseen(Picture("", objections=objections))
+        return Findings(objections)
     require_confirmed(objections, read_confirmed(call.request))
+    return None

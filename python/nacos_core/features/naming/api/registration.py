@@ -22,12 +22,11 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.changes import InstanceName, Pairs
 from nacos_core.features.naming.instance_log import NoteRemoval
-from nacos_core.results.meetings import Picture
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
-from nacos_core.server.forecasts import Foreseen
 from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, optional_flag, text
+from nacos_core.server.steps import Findings
 
 
 class RegisteredInstance(Parameters):
@@ -96,13 +95,13 @@ class ListedNames(Parameters):
     group: str = composed(lambda call, namespace, group: group or "", NAMESPACE_ID_INPUT, GROUP_INPUT)
 
 
-def _foresee_registration(call: Call, asked: RegisteredInstance) -> None:
+def _foresee_registration(call: Call, asked: RegisteredInstance) -> Findings:
     cluster, address = asked.cluster or DEFAULT_CLUSTER, f"{asked.ip}:{asked.port}"
     text = f"{address} is registered in the cluster {cluster} already, so it would be replaced or listed twice"
     names = {"address": address, "cluster": cluster}
     objection = Objection("is-registered", text, "change that instance", "/".join(asked.service), arguments=names)
     is_known = any(each.cluster == cluster for each in find_registered(call, asked.service, asked.ip, asked.port))
-    raise Foreseen(Picture("", objections=[objection] if is_known else []))
+    return Findings([objection] if is_known else [])
 
 
 _REGISTER: Final = "Register an instance."

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.feature import Basis
-    from nacos_core.server.writes import Write
+    from nacos_core.server.steps import Write
 
 TRACED_PUSH_SECONDS: Final = 5.0
 """Pushes that are sent later do not belong to the trace of the change."""
@@ -150,12 +150,11 @@ class Traces:
 
         return handle_traced
 
-    def trace_write(self, write: Write) -> bool:
+    def trace_write(self, write: Write) -> None:
         """Add the spans of a write to the trace of its request, once it has its result."""
         parent = otel.get_current()
         if trace.get_current_span(parent).is_recording():
             write.complete = partial(self._end_write, write.command, parent, wall_nanoseconds(), write.complete)
-        return True
 
     def _end_write(
         self, command: Command, parent: otel.Context, started_ns: int, complete: Complete, result: Result

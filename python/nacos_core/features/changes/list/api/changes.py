@@ -24,6 +24,7 @@ from nacos_core.features.changes.review import differences
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.changes.store.reach import Reach
 from nacos_core.features.values.state import Values
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.replication.retention import find_start
 from nacos_core.results.changes import (
     ChangeDetails,
@@ -37,7 +38,6 @@ from nacos_core.server.authorization import ANY, REFUSED, author_of, may_enter, 
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer, positive
-from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, flag, optional_text, text
 from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import RequestError
@@ -190,7 +190,7 @@ async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
         details.evidence = call.context.state[Rollouts].summarize(rollout, now_ms)
     undoing = Undoing(call, builder.change, None, "")
     try:
-        details.objections = await undoing.find_objections(await undoing.build())
+        details.objections = await undoing.find_objections()
         details.warnings = undoing.warnings
     except Obstacle as error:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
@@ -225,11 +225,11 @@ class UndoneChange(Parameters):
     id: str = _ID
     message: str = text("changeMessage", "Reason for taking it back.")
     author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
-    is_dry_run: bool = flag("dryRun", "Only check it, with all the checks of the real undo except the review.")
+    is_dry_run: bool = flag("dryRun", "Only check it, with all the checks of the real undo.")
 
 
 @endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True)
-async def undo_change(call: Call, asked: UndoneChange) -> NewChange:
+async def undo_change(call: Call, asked: UndoneChange) -> NewChange | Unapplied:
     """Take a change back as a whole, unless its keys or other items have changed since. It aborts an active rollout."""
     return await _undo(call, asked, None)
 
@@ -243,12 +243,12 @@ class UndoneInSteps(PlanParameters):
 @endpoint(
     POST(*_paths("/undo/rollout")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True
 )
-async def undo_change_in_steps(call: Call, asked: UndoneInSteps) -> NewChange:
+async def undo_change_in_steps(call: Call, asked: UndoneInSteps) -> NewChange | Unapplied:
     """Take a change of configurations and values back as a rollout."""
     return await _undo(call, UndoneChange(asked.id, asked.message, asked.author, False), asked.plan)
 
 
-async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> NewChange:
+async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> NewChange | Unapplied:
     context, request = call.context, call.request
     await context.writes.confirm()  # another member may have answered the change
     index = await read_index(call)
@@ -260,11 +260,11 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     message = read_message(asked.message or read_terms(request).get("changeMessage"))
     undoing = Undoing(call, change, author_of(context, request, asked.author), message)
     if asked.is_dry_run:
-        command = await undoing.try_out()
-        forecast = await context.writes.foresee(command, request)
-        require_confirmed([*await undoing.find_objections(command), *forecast.objections], read_confirmed(request))
-        return NewChange(None, forecast.meetings)
-    name = await undoing.make(plan)
+        found = await undoing.dry_run(await undoing.try_out())
+        found.require_passed()
+        return NewChange(None, found.meetings)
+    if isinstance(name := await undoing.make(plan), Unapplied):
+        return name
     made = (await read_index(call)).find(name)
     return NewChange(name if made is None else made.id)
 

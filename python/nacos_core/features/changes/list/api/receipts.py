@@ -1,4 +1,4 @@
-"""The step of the stage ``receipt`` that names the change of a write."""
+"""The step of the stage ``results`` that names the change of a write."""
 
 from typing import Final
 
@@ -10,16 +10,16 @@ from nacos_core.replication.commands import walk
 from nacos_core.replication.proposals import Result
 from nacos_core.server.authorization import may_view
 from nacos_core.server.context import Context
-from nacos_core.server.writes import Write
+from nacos_core.server.steps import Write
 
 _UNNAMED: Final = {"": "done"}
 
 
-def name_change(context: Context, write: Write) -> bool:
+def name_change(context: Context, write: Write) -> None:
     """Note the change of a write in the moment in which its own entry is applied, so that it is nobody else's."""
     draft = context.writes.receipts.find(write.request)
-    if draft is None:
-        return True
+    if draft is None or write.origin != "request":
+        return
     command, complete = write.command.unwrap(), write.complete
     commands = list(walk(command, context.state))  # afterwards, a value no longer differs from that of its templates
     changes = _UNNAMED
@@ -39,6 +39,5 @@ def name_change(context: Context, write: Write) -> bool:
 
     # For a user who may only write, "unchanged" would confirm a guess of the content.
     if not isinstance(command, ConfigEdit) or may_view(context, draft.request, command.key):
-        write.on_applied = observe
+        write.observers += (observe,)
     write.complete = note
-    return True

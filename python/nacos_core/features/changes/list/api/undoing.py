@@ -5,7 +5,7 @@ from functools import partial
 from nacos_core.common.objections import Objection
 from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
-from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.changes.list.api.clients import object_to_undo
 from nacos_core.features.changes.list.api.keys import keep_later_keys
 from nacos_core.features.changes.list.api.rows import Rights
@@ -15,17 +15,19 @@ from nacos_core.features.changes.list.undo import Obstacle, Undo
 from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, describe_items, name_apply
-from nacos_core.features.config.edits import ConfigEdit, check_fillings
+from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances
 from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.authorization import ANY, REFUSED, config_reader
 from nacos_core.server.call import Call
-from nacos_core.server.objections import Doubted
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT
 from nacos_core.server.review_terms import wants_review
+from nacos_core.server.steps import Findings
+from nacos_core.server.writes import WriteOptions
 
 
 async def read_index(call: Call) -> Index:
@@ -44,10 +46,10 @@ class Undoing:
         self._explain = partial(hide_usage, config_reader(call.context, call.request), ANY)
         self.warnings: list[str] = []
         """About the last command that it has built."""
-        self._objections: list[Objection] = []
+        self._name = call.context.name_action()
 
     async def build(self) -> Command:
-        """Return the command. Raise ``Obstacle`` if anything but a protection would refuse it now."""
+        """Return the command. Raise ``Obstacle`` if the change cannot be taken back any more, or not by this user."""
         context, change, request, rights = self._context, self._change, self._call.request, Rights(self._call)
         undo = Undo(context.state, change, self._author, request.client_ip, self._message)
 
@@ -71,44 +73,38 @@ class Undoing:
                 context.hub.naming.check_kind(*command.service, False, context.wall_clock())
             except ValueError:
                 undo.check_outdated([f"the service {command.service[2]}, which has ephemeral instances now"])
-        try:
-            await self._check_write(command)
-        except Denied as error:
-            raise Obstacle("denied", change, str(error).removeprefix(REFUSED).strip()) from None
-        except (CommandRefused, ConfigRefused) as error:
-            refusal = self._explain(error)
-            raise Obstacle("refused", change, str(refusal)) from refusal
         return command
 
-    async def _check_write(self, command: Command) -> None:
-        """Run the checks of the way to the log, and those that the members make when they apply it."""
-        context = self._context
-        if isinstance(command, ApplyChanges):
-            await context.background.run_steps(command.fill_all(context.state))
-            if refusal := command.find_quota_refusal(context.hub):
-                raise read_refusal(refusal.kind, refusal.text)
-        elif isinstance(command, ConfigEdit):
-            check_fillings([command], context.state)
-        try:
-            await context.writes.check([command], self._call.request)
-        except Doubted as doubted:  # no obstacle, because the write can confirm them
-            self._objections = doubted.objections
+    async def dry_run(self, command: Command) -> Findings:
+        """Return the findings about the last command that it has built."""
+        found = await self._context.writes.dry_run([command], self._call.request, **await self._find_options(command))
+        found.refusal = found.refusal and self._explain(found.refusal)
+        return found
 
-    async def find_objections(self, command: Command) -> list[Objection]:
-        """Return the objections to the last command that it has built."""
-        known = [*self._objections, *await object_to_undo(self._call, command)]
-        return await self._context.writes.find_objections(command, self._call.request, known=known)
+    async def find_objections(self) -> list[Objection]:
+        """Return the objections to the undo. Raise ``Obstacle`` if anything but a protection would refuse it now."""
+        found = await self.dry_run(await self.build())
+        if isinstance(found.obstacle, Denied):
+            raise Obstacle("denied", self._change, str(found.obstacle).removeprefix(REFUSED).strip())
+        if found.obstacle is not None:
+            raise Obstacle("refused", self._change, str(found.obstacle))
+        return found.objections
+
+    async def _find_options(self, command: Command) -> WriteOptions:
+        options = WriteOptions(known_objections=await object_to_undo(self._call, command))
+        if isinstance(command, ConfigEdit):  # a gray release, whose command cannot say what it takes back
+            part = partial(PartOf, name=self._name, kind="gray", user=self._author, message=self._message)
+            options["label"] = partial(part, undoes=self._change.record.released_id)
+        return options
 
     async def try_out(self) -> Command:
         """Return the command, or raise the error with which a request is answered."""
         try:
             return await self.build()
         except Obstacle as error:
-            if error.__cause__ is not None:  # it has the code that every write gets for this
-                raise error.__cause__ from None
             raise Denied(f"{REFUSED} {error}") if error.code == "denied" else _conflict(error) from None
 
-    async def make(self, plan: RolloutPlan | None = None) -> str:
+    async def make(self, plan: RolloutPlan | None = None) -> str | Unapplied:
         """Take the change back, and return an id of the change that does that."""
         command, change = await self.try_out(), self._change
         if wants_review(self._call.request) and not isinstance(command, ApplyChanges | ConfigEdit):
@@ -123,18 +119,19 @@ class Undoing:
                 raise _conflict(f"{change.id} was not taken back, because it was changed at the same time") from None
             raise
 
-    async def _write(self, command: Command, plan: RolloutPlan | None) -> str:
-        context, request, label = self._context, self._call.request, None
-        if isinstance(command, ConfigEdit):  # a gray release, whose command cannot say what it takes back
-            name, undoes = context.name_action(), self._change.record.released_id
-            label = partial(PartOf, name=name, kind="gray", user=self._author, message=self._message, undoes=undoes)
+    async def _write(self, command: Command, plan: RolloutPlan | None) -> str | Unapplied:
+        context, request, name = self._context, self._call.request, self._name
         edits = command.edits() if isinstance(command, ApplyChanges) and plan is None else []
         auditor = context.auditor if request.user is not None else None
         notes = [auditor.watch(request, each) for each in edits] if auditor is not None else []
-        objections = await object_to_undo(self._call, command)
-        (result,) = await context.writes.apply_all([command], request, 1, plan=plan, label=label, objections=objections)
-        if isinstance(result, NacosCoreError):
-            raise self._explain(result)
+        options = await self._find_options(command)
+        options["plan"] = plan
+        try:
+            result = await context.writes.apply(command, request, **options)
+        except NacosCoreError as error:
+            raise self._explain(error) from None
+        if isinstance(result, Unapplied):
+            return result
         await context.background.for_each(filter(None, notes), lambda note: note(None, f"apply-{result}"))
         if isinstance(command, ApplyChanges):
             for each in describe_items(command, result, is_rollout=plan is not None):

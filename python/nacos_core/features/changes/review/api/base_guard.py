@@ -1,6 +1,5 @@
 """Finds the bases of a write, and refuses a direct one that would revert a rollout (``bases``)."""
 
-from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -18,8 +17,8 @@ from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
-    from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request, Write
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.steps import Write
 
 _CONSOLE_APPLIES: Final = ("/console/cs/apply", "/console/change/rollout")
 """The ends of their paths, which their forecasts have too."""
@@ -48,13 +47,15 @@ def find_bases(write: Write) -> list[Base]:
 
 
 class BaseGuard:
-    """A step of the stage ``protections``. The gate checks the writes that are stored for later."""
+    """A step of the stage ``validation``. The gate checks the writes that are stored for later."""
 
-    def __init__(self, context: Context) -> None:
-        self._state, self._background = context.state, context.background
+    def __init__(self, state: StateMachine) -> None:
+        self._state = state
 
-    def check(self, write: Write) -> bool:
+    def check(self, write: Write) -> None:
         """Raise ``CommandRefused`` if a computed write would abort a rollout, and let the members check that again."""
+        if write.request is not None and wants_review(write.request):
+            return
         if keys := tuple(each.key for each in find_bases(write)):
             command = write.command.unwrap()
             if check_conditions(self._state, command) is None:  # otherwise it gets the refusal that clients know
@@ -64,16 +65,10 @@ class BaseGuard:
                 if has_existed and command.cas_md5 not in ("", NO_CONTENT_MD5):
                     write.seen_md5 = command.cas_md5
             seen = () if write.seen_md5 is None else (Base(keys[0], write.seen_md5),)
-            write.guard = partial(Guarded, computed_keys=keys, seen=seen, revision=self._find_revision(write))
-        return True
+            write.guards += (partial(Guarded, computed_keys=keys, seen=seen, revision=self._find_revision(write)),)
 
     def _find_revision(self, write: Write) -> str:
         """Return the parameter of a publication. Its handler cannot see the writes on their way to the log."""
         if not (isinstance(write.request, HttpRequest) and isinstance(write.command.unwrap(), PublishConfig)):
             return ""
         return write.request.parameters.get("revision", "")
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """See ``Step.check_all``."""
-        if not (request is not None and wants_review(request)):
-            await self._background.for_each(writes, self.check)

@@ -3,7 +3,6 @@
 The ``casMd5`` of Nacos suits any absent configuration, and that of a promotion says nothing of the formal version.
 """
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
@@ -25,22 +24,22 @@ from nacos_core.system.clock import timestamp
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
     from nacos_core.replication.state_machine import StateMachine
-    from nacos_core.server.writes import Request, Write
+    from nacos_core.server.steps import Request, Write
 
 
 class StrictConditions:
-    """A step of the stage ``review``. It comes before the gate, which may keep the write."""
+    """A step of the stage ``validation``. It comes before the gate, which may keep the write."""
 
     def __init__(self, state: StateMachine) -> None:
         self._state, self._configs = state, state.hub.configs
 
-    def check(self, write: Write) -> bool:
+    def check(self, write: Write) -> None:
         """Raise ``CasMismatch`` if the content from which a write was computed has been removed."""
         request = write.request
         if isinstance(write.command, PromoteGray) and isinstance(request, HttpRequest):
             self._check_promotion(write, write.command, request)
         if request is None or KEEP_BASE_HEADER not in request.headers:
-            return True
+            return
         for base in find_bases(write):
             is_absent = base.md5 not in ("", NO_CONTENT_MD5) and not self._configs.md5(*base.key)
             if is_absent and not self._may_be_planned(request, base.key) and (refusal := self._blame(base.key)):
@@ -49,7 +48,6 @@ class StrictConditions:
             self._explain_mismatch(write, write.command.key)
             if self._configs.md5(*write.command.key):
                 write.seen_md5 = write.command.cas_md5
-        return True
 
     def _check_promotion(self, write: Write, promotion: PromoteGray, request: HttpRequest) -> None:
         release = find_release(self._configs, promotion.key, promotion.name)
@@ -61,13 +59,8 @@ class StrictConditions:
             text = f"{promotion.data_id} {event}, and a promotion would undo that"
             history = action("config history", promotion.data_id)
             remedy = t"see {history}, stop the release, and start a new one that has that change"
-            write.objections += (Objection.of("undoes-change", text, remedy, "/".join(promotion.key)),)
+            write.findings.objections.append(Objection.of("undoes-change", text, remedy, "/".join(promotion.key)))
         write.seen_md5 = self._configs.md5(*promotion.key)
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """See ``Step.check_all``. Only a write in steps has a condition, and it is one command."""
-        if writes:
-            self.check(writes[0])
 
     def _may_be_planned(self, request: Request, key: Key) -> bool:
         """Return whether the MD5 may be that of a planned content. The gate compares those."""

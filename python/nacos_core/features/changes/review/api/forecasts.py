@@ -1,6 +1,6 @@
 """Runs ``meetings.foresee`` for a request: before its write, and for its receipt."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from weakref import WeakKeyDictionary
@@ -8,15 +8,17 @@ from weakref import WeakKeyDictionary
 import trio
 
 from nacos_core.common.meetings import list_warnings
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.changes.review.api.base_guard import find_bases
 from nacos_core.features.changes.review.api.following import KeyFollower
 from nacos_core.features.changes.review.api.viewers import build_viewer
+from nacos_core.features.changes.review.api.wishes import find_later, list_keyed, read_wish
 from nacos_core.features.changes.review.bases import Base
+from nacos_core.features.changes.review.commands.decisions import ApproveRequest
 from nacos_core.features.changes.review.meetings import Intent, foresee
 from nacos_core.features.changes.review.objections import applies_folder, is_of_folder, object_to_meeting
 from nacos_core.features.changes.review.state import PENDING, Reviews
-from nacos_core.features.changes.review.state import Request as StoredRequest
 from nacos_core.features.changes.review.survey import Items, Survey
 from nacos_core.features.changes.review.wording import word
 from nacos_core.features.changes.rollouts.commands import StartChangeRollout
@@ -26,10 +28,9 @@ from nacos_core.features.config.gray_commands import WithGray
 from nacos_core.features.config.questioned import is_questioned
 from nacos_core.results.meetings import Forecast
 from nacos_core.server.context import Context, Request
-from nacos_core.server.objections import is_own_writer
 from nacos_core.server.receipts import WAIT_SECONDS, Draft
-from nacos_core.server.review_terms import wants_review
-from nacos_core.server.writes import Write
+from nacos_core.server.review_terms import read_terms, wants_review
+from nacos_core.server.steps import Batch, Pause, Write
 
 
 class Forecaster:
@@ -39,8 +40,45 @@ class Forecaster:
         self._context, self._state = context, context.state
         self._watched = WeakKeyDictionary["Draft", tuple[Items, Survey]]()
 
-    async def foresee(self, request: Request, writes: Sequence[Write], later: StoredRequest | None) -> Forecast:
-        """Return what writes would do now, or as a part of the request ``later``. Raise as ``meetings.foresee``."""
+    def concerns(self, pending: Write | Batch) -> bool:
+        """Return whether somebody wants to know the effects of a write, or it may meet an open change."""
+        if isinstance(pending, Batch):
+            return pending.is_of_own_writer
+        assert pending.request is not None, "only requests pass this stage"
+        if pending.skips_unchanged or (pending.plan is not None and not read_terms(pending.request).get("reviewAt")):
+            return True
+        if isinstance(pending.command, ApproveRequest):
+            return not pending.is_forced
+        may_meet = is_questioned(pending) and self._has_open_changes()
+        return (pending.is_dry_run or may_meet) and not wants_review(pending.request)  # the gate foresees the others
+
+    def _has_open_changes(self) -> bool:
+        return bool(self._state[Rollouts].active) or any(each.stage in PENDING for each in self._state[Reviews])
+
+    def check(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Give the findings the effects of writes, and the objections to the open changes that they meet."""
+        is_calm = not (self._has_open_changes() or self._state.hub.configs.gray_count())
+        if not (is_calm and len(writes) > CHANGES_COUNT_MAX):  # too large to be compared at once
+            yield partial(self._check, writes)
+
+    async def _check(self, writes: Sequence[Write]) -> None:
+        first, request = writes[0], writes[0].request
+        assert request is not None, "only requests pass this stage"
+        if isinstance(first.command, ApproveRequest):
+            forecast = await self._foresee_approval(request, first.command, is_dry_run=first.is_dry_run)
+        else:
+            forecast = await self.foresee(request, writes)
+        findings, is_direct = first.findings, not wants_review(request)
+        findings.is_unchanged, findings.meetings = forecast.is_unchanged, forecast.meetings
+        if is_direct or forecast.is_unchanged:
+            findings.objections += forecast.objections
+        if is_direct and forecast.refusal:  # nobody is to confirm a write that the members refuse
+            raise CommandRefused(forecast.refusal)
+
+    async def foresee(self, request: Request, writes: Sequence[Write]) -> Forecast:
+        """Return what writes would do, now or as the request that they ask for. Raise as ``meetings.foresee``."""
+        context = self._context
+        later = find_later(context, read_wish(context, request), list_keyed(writes)) if wants_review(request) else None
         items, bases = Items(), list["Base"]()
 
         def add(write: Write) -> None:
@@ -51,22 +89,14 @@ class Forecaster:
         await self._context.background.for_each(writes, add)
         return await self._tell(request, Intent(items, [each.command for each in writes], bases, later), WAIT_SECONDS)
 
-    def object(self, write: Write) -> bool:
-        """Hold a direct write until its objections are known. This is a step of the stage ``objections``."""
-        if not self._may_meet(write):
-            return True
-        return self._context.writes.hold(write, partial(self.object_to_all, write.request, [write]))
-
-    async def object_to_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Add the objections to the open changes that direct writes meet. The gate does that for the others."""
-        if request is not None and writes and self._may_meet(writes[0]):
-            forecast = await self.foresee(request, writes, None)
-            if forecast.refusal:  # nobody is to confirm a write that the members refuse
-                raise CommandRefused(forecast.refusal)
-            writes[0].objections += tuple(forecast.objections)
-
-    async def foresee_approval(self, request: Request, approved: StoredRequest) -> Forecast:
+    async def _foresee_approval(self, request: Request, approval: ApproveRequest, *, is_dry_run: bool) -> Forecast:
         """Return what an approval meets. The author of the request has confirmed the objections to its contents."""
+        try:
+            approved = approval.check(self._state, self._context.log_clock.agreed_ms())
+        except CommandRefused:
+            if is_dry_run:
+                raise
+            return Forecast()  # the members refuse it
         items, commands = Items(), self._state[Reviews].decode(approved)
         await self._context.background.for_each(commands, partial(items.add, self._state))
         own_id = self._state[ChangeStore].find_id(approved.name)
@@ -76,24 +106,17 @@ class Forecaster:
             return Forecast(False, [each for each in meetings if each.effect in ("hidden-by", "ends")])
         return Forecast(False, meetings, "", [each for each in forecast.objections if each.arguments["id"] != own_id])
 
-    def _may_meet(self, write: Write) -> bool:
-        assert write.request is not None, "only requests pass this stage"
-        if not (self._state[Rollouts].active or any(each.stage in PENDING for each in self._state[Reviews])):
-            return False
-        return is_questioned(write.command, is_own_writer(write.request)) and not wants_review(write.request)
-
-    def watch(self, write: Write) -> bool:
-        """Note how the open changes stand before a write that gets a receipt. This is a step of that stage."""
-        if (draft := self._context.writes.receipts.find(write.request)) is not None:
+    def watch(self, write: Write) -> None:
+        """Note how the open changes stand before a write that gets a receipt. This is a step of ``results``."""
+        if write.origin == "request" and (draft := self._context.writes.receipts.find(write.request)) is not None:
             if draft not in self._watched:
                 self._watched[draft] = Items(), Survey(self._state)
             items, before = self._watched[draft]
             before.add(items.add(self._state, write.command))
             items.is_indirect |= write.label is not None
-        return True
 
     async def warn(self, draft: Draft) -> list[str]:
-        """Give a receipt its meetings. See ``Step.warn``."""
+        """Give a receipt its meetings, and return their warnings."""
         items, before = self._watched.pop(draft)
         coming = [each for each in draft.commands if isinstance(each, WithGray | StartChangeRollout)]
         if "scheduled" in draft.changes.values():  # an approval that writes nothing yet

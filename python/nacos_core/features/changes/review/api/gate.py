@@ -3,31 +3,36 @@
 ``Reviews`` checks the protections again when a command is applied. Only a ``Permit`` of this gate passes that check.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final, NamedTuple, cast
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.meetings import Meeting, list_warnings
 from nacos_core.common.names import Key
 from nacos_core.common.reasons import with_reason
-from nacos_core.domain.config.rules import read_message
-from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded
+from nacos_core.errors import CommandRefused, ConfigRefused, Denied, NothingChanges
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.changes.review.api.base_guard import find_bases
+from nacos_core.features.changes.review.api.dry_runs import check_stored
 from nacos_core.features.changes.review.api.following import KeyFollower
 from nacos_core.features.changes.review.api.forecasts import Forecaster
 from nacos_core.features.changes.review.api.later_rights import find_exempt_namespaces
-from nacos_core.features.changes.review.api.pictures import Pictures, check_stored
+from nacos_core.features.changes.review.api.wishes import (
+    NO_AUTHENTICATION,
+    Wish,
+    list_keyed,
+    read_wish,
+    require_message,
+)
 from nacos_core.features.changes.review.bases import Base, without_planned_md5
 from nacos_core.features.changes.review.commands.authoring import (
     SaveRequest,
     SaveResourceRequest,
     ScheduleRequest,
-    find_own,
 )
 from nacos_core.features.changes.review.commands.protections import Override, Permit
 from nacos_core.features.changes.review.commands.shared import find_protected
@@ -45,45 +50,17 @@ from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.values.state import Value
-from nacos_core.replication.commands import Command, encode
+from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.results.meetings import Forecast
-from nacos_core.results.reviews import Stage
-from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
-from nacos_core.server.background import BUSY
+from nacos_core.server.authorization import ANY, REFUSED, check, may
 from nacos_core.server.context import Context, Request
-from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.receipts import shorten
-from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_number, read_terms, wants_review
-from nacos_core.server.writes import PlainWrites, Write, confirm_all
+from nacos_core.server.review_terms import REVIEW_HEADER, ReviewNeeded, Submitted, read_terms, wants_review
+from nacos_core.server.steps import Batch, Pause, Submission, Write
 from nacos_core.system.clock import timestamp
 
 REQUEST_BYTES_MAX: Final = 16 * 1024 * 1024
 """Commands that one call adds to a request."""
-SCHEDULE_MS_MAX: Final = 366 * 86_400_000
-"""How far in the future a request can be scheduled."""
-_DATE_MS_MAX: Final = 32_503_680_000_000
-"""The year 3000. Not every platform can write a later time as a date."""
-
-NO_AUTHENTICATION: Final = "a review needs two people, and this server does not know its users: start it with --auth on"
-
-
-class ReviewNeeded(NacosCoreError, Coded):
-    """A direct write to a protected namespace. Nothing was written."""
-
-    status = 403
-    code = (20403, "namespace is protected")
-
-
-class _Wish(NamedTuple):
-    """The request that the sender of a write asks for."""
-
-    stage: str
-    user: str
-    id: int
-    """Of the request that gets the write. 0: a new one."""
-    at_ms: int | None
-    """None keeps the time of an existing request."""
-    message: str
 
 
 class ReviewGate:
@@ -93,32 +70,27 @@ class ReviewGate:
         self._context = context
         self._reviews = context.state[Reviews]
 
-    def check(self, write: Write) -> bool:
-        """Pass a write on, with a permit if it needs one. Hold it for good if its sender wants a review."""
-        if write.request is None:  # a consequence of an applied change needs no review of its own
-            if self._reviews.find_blocking(write.command):
-                write.command = Permit("", write.command)
-        elif wants_review(write.request):
-            if not self._context.background.start(partial(self._submit_one, write.request, write)):
-                raise Overloaded(BUSY)
-            return False
-        elif self._reviews.protections:
-            write.command = self.admit(write.request, write.command)
-        return True
+    def concerns(self, pending: Write | Batch) -> bool:
+        """Return whether a write asks for a review, or may need one."""
+        protections = self._reviews.protections
+        if isinstance(pending, Write):
+            return bool(protections) or (pending.request is not None and wants_review(pending.request))
+        publications = pending.publications
+        is_protected = bool(protections) and not publications.namespaces().isdisjoint(protections)
+        return is_protected or publications.has_header(REVIEW_HEADER)
 
-    def passes_batch(self, batch: PlainWrites) -> bool:
-        """See ``Step.passes_batch``."""
-        publications, protections = batch.publications, self._reviews.protections
-        if publications.has_header(REVIEW_HEADER):
-            return False
-        return not protections or publications.namespaces().isdisjoint(protections)
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Pass all parts of a bulk write on, or none. Raise ``Submitted`` if they were stored for review."""
+    def check(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Pass all writes on, with a permit if they need one, or have them stored if their sender wants a review."""
+        request = writes[0].request
         if request is not None and wants_review(request):
-            raise await self._submit(request, writes)
-        if self._reviews.protections:
-            await self._context.background.for_each(writes, self.check)
+            yield partial(self._prepare, request, writes)
+            return
+        for write in writes:
+            if request is not None:
+                write.command = self.admit(request, write.command)
+            elif self._reviews.find_blocking(write.command):  # a consequence needs no review of its own
+                write.command = Permit("", write.command)
+            yield None
 
     def admit(self, request: Request, command: Command) -> Command:
         """Return the command for the log.
@@ -154,23 +126,15 @@ class ReviewGate:
             if not may(self._context, request, "o", "config", (each.namespace, ANY, ANY)):
                 who = f"an administrator, or a role with the right 'o' on {each.namespace}:*:*,"
                 raise Denied(f"{REFUSED} Only {who} can override the protection of that namespace.")
-        reason = _require_message(terms, "the reason of the override")
+        reason = require_message(terms, "the reason of the override")
         if getattr(command, "message", None) == "":  # the history shows it
             command = msgspec.structs.replace(command, message=reason)
         return Override(user, command, reason)
 
-    async def _submit_one(self, request: Request, write: Write) -> None:
-        result: NacosCoreError
-        try:
-            result = await self._submit(request, [write])
-        except NacosCoreError as error:
-            result = error.with_traceback(None)
-        write.resume(result)
-
-    async def _submit(self, request: Request, writes: Sequence[Write]) -> Submitted:
-        """Store writes as a request, and return the answer for their sender."""
-        context, commands = self._context, [each.command for each in writes]
-        wish = _read_wish(context, request)
+    async def _prepare(self, request: Request, writes: Sequence[Write]) -> None:
+        """Give the findings the command that stores writes as a request."""
+        context, commands, findings = self._context, [each.command for each in writes], writes[0].findings
+        wish = read_wish(context, request)
         await context.writes.confirm()
         if wish.at_ms and self._reviews.list_keyed():  # it may build on them
             await context.own(KeyFollower).follow(
@@ -178,39 +142,35 @@ class ReviewGate:
             )
         changes = await self._select_changes(request, wish, commands)
         kept = set(map(id, changes))
-        forecast = await self.foresee(request, [each for each in writes if id(each.command) in kept] or writes[:1])
+        changing = [each for each in writes if id(each.command) in kept] or writes[:1]
+        forecast = await context.own(Forecaster).foresee(request, changing)
+        findings.is_unchanged, findings.meetings = forecast.is_unchanged, forecast.meetings
+        findings.objections += forecast.objections
         if forecast.is_unchanged and not wish.id:  # an existing request may still get another message or stage
             raise with_reason(NothingChanges(_explain_nothing(forecast)), "unchanged")
         bases: list[Base] = []
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
-        keyed = _list_keyed(writes)
+        keyed = list_keyed(writes)
         await self._check_later(wish, changes, keyed)
         saving = _build_saving(context, wish, changes, bases, keyed)
-
-        async def foresee() -> Forecast:
+        if writes[0].is_dry_run:  # the members would refuse these
+            if forecast.refusal:
+                raise CommandRefused(forecast.refusal)
             if isinstance(saving, ScheduleRequest) and (
                 namespace := find_protected(context.state, changes, saving.exempt_namespaces)
             ):
                 raise _need_review(namespace, changes[0])
-            await context.writes.check([saving])
             check_stored(context.state, changes, has_conditions=not wish.at_ms)
-            return forecast
 
-        if writes:
-            await Pictures(context).conclude(request, writes, foresee)
-            writes[0].objections += tuple(forecast.objections)
-            confirm_all(writes)
-        elif is_forecast(request):
-            raise NothingChanges(NOTHING_TO_REVIEW)
-        saved = await context.writes.proposer("client").apply(saving)
-        assert isinstance(saved, int), "refusals are raised"
-        details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
-        context.note(request, "review.save", f"request-{saved}", details)
+        def conclude(saved: Outcome) -> Submitted:
+            assert isinstance(saved, int), "refusals are raised"
+            details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
+            context.note(request, "review.save", f"request-{saved}", details)
+            return self._build_answer(saved, wish.stage, forecast.meetings, findings.warnings)
 
-        warnings = [text for each in writes for text in each.warnings]
-        return self._build_answer(saved, wish.stage, forecast.meetings, warnings)
+        findings.submission = Submission(saving, conclude)
 
-    async def _select_changes(self, request: Request, wish: _Wish, commands: list[Command]) -> list[Command]:
+    async def _select_changes(self, request: Request, wish: Wish, commands: list[Command]) -> list[Command]:
         """Return the commands that the request gets, after checking the rights of the user and the limits."""
         context, changes = self._context, list[Command]()
         planned = self._list_planned(wish.id) if wish.at_ms else {}
@@ -239,24 +199,9 @@ class ReviewGate:
             news = f"{change_id} waits for a second person: `nacos-core changes show {change_id}`"
         saved, warnings = self._reviews.get(id), shorten([*list_warnings(meetings), *warnings])
         notes = "".join(f" ({text})" for text in (*_describe_time(saved.at_ms if saved else 0, meetings), *warnings))
-        return Submitted(id, stage, change_id, news + notes, warnings, meetings)
+        return Submitted.of(id, stage, change_id, news + notes, warnings, meetings)
 
-    async def foresee(self, request: Request, writes: Sequence[Write]) -> Forecast:
-        """See ``Step.foresee``."""
-        later = (
-            self._find_later(_read_wish(self._context, request), _list_keyed(writes)) if wants_review(request) else None
-        )
-        return await self._context.own(Forecaster).foresee(request, writes, later)
-
-    def _find_later(self, wish: _Wish, keyed: tuple[Keyed, ...]) -> StoredRequest:
-        """Return the request that is to get a write, with its new time. Raise ``CommandRefused`` as the members do."""
-        now_ms, stage = self._context.log_clock.agreed_ms(), cast("Stage", wish.stage)
-        request = StoredRequest(self._reviews.last_id + 1, wish.user, "", now_ms, now_ms, stage=stage, keyed=keyed)
-        if wish.id:
-            request = find_own(self._context.state, wish.id, wish.user)
-        return request if wish.at_ms is None else msgspec.structs.replace(request, at_ms=wish.at_ms)
-
-    async def _check_later(self, wish: _Wish, changes: list[Command], keyed: tuple[Keyed, ...]) -> None:
+    async def _check_later(self, wish: Wish, changes: list[Command], keyed: tuple[Keyed, ...]) -> None:
         """Refuse whole contents that would outdate a later change of keys."""
         request = self._reviews.get(wish.id) or StoredRequest(self._reviews.last_id + 1, wish.user, "", 0)
         at_ms = request.at_ms if wish.at_ms is None else wish.at_ms
@@ -278,37 +223,15 @@ def _need_review(namespace: str, command: Command) -> ReviewNeeded:
     return with_reason(ReviewNeeded(explain_protection(namespace, command)), "protected", namespace=namespace)
 
 
-def _list_keyed(writes: Sequence[Write]) -> tuple[Keyed, ...]:
-    return tuple(Keyed(find_bases(each)[0].key, each.key_edits) for each in writes if each.key_edits)
-
-
 def _explain_nothing(forecast: Forecast) -> str:
     if earlier := [each.id for each in forecast.meetings if each.effect == "repeats"]:
         return f"{NOTHING_TO_REVIEW} after {earlier[-1]}. If that is cancelled, repeat this write"
-    return ". ".join((NOTHING_TO_REVIEW, *forecast.warnings))
+    return ". ".join((NOTHING_TO_REVIEW, *list_warnings(forecast.meetings)))
 
 
 def _describe_time(at_ms: int, meetings: list[Meeting]) -> list[str]:
     earlier = [each.id for each in meetings if each.effect in ("builds-on", "overwrites")]
     return [f"due at {timestamp(at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")] if at_ms else []
-
-
-def _read_wish(context: Context, request: Request) -> _Wish:
-    terms = read_terms(request)
-    stage = terms.get("review", "")
-    if stage not in ("open", "draft", "scheduled"):
-        allowed = "open or draft, scheduled with reviewAt, or override without reviewAt and reviewId"
-        raise ConfigRefused(f"parameter 'review' is {stage[:40]!r}, it must be {allowed}")
-    if stage == "scheduled" and context.authenticator is None:  # a schedule needs no second person
-        user = author_of(context, request, terms.get("srcUser") or terms.get("src_user")) or ""
-    else:
-        user = require_user(context, request)
-    id, at_ms = read_number(terms, "reviewId") or 0, read_number(terms, "reviewAt")
-    if stage == "scheduled" and not at_ms:
-        raise ConfigRefused("a scheduled change needs its time: parameter 'reviewAt', in milliseconds since 1970")
-    check_time(context, at_ms)
-    message = read_message(terms.get("changeMessage")) if id else _require_message(terms, "why it is needed")
-    return _Wish(stage, user, id, at_ms, message)
 
 
 def _check_reviewable(context: Context, request: Request, command: Command) -> None:
@@ -325,7 +248,7 @@ def _check_reviewable(context: Context, request: Request, command: Command) -> N
 
 
 def _build_saving(
-    context: Context, wish: _Wish, changes: list[Command], bases: list[Base], keyed: tuple[Keyed, ...]
+    context: Context, wish: Wish, changes: list[Command], bases: list[Base], keyed: tuple[Keyed, ...]
 ) -> Command:
     """Return the command that stores the request."""
     encoded = [encode(without_planned_md5(context.state, each)) for each in changes]
@@ -347,27 +270,6 @@ async def check_references(context: Context, request: Request, commands: Sequenc
         await context.background.for_each(found, refuse)
 
 
-def require_user(context: Context, request: Request) -> str:
-    """Return the authenticated user.
-
-    Raises:
-        ConfigRefused, Denied: authentication is off, or the request has no login.
-    """
-    if context.authenticator is None:
-        raise ConfigRefused(NO_AUTHENTICATION)
-    if request.user is None:
-        raise Denied(f"{REFUSED} A review needs a login. With --auth console, only the API for people has one.")
-    return request.user
-
-
-def check_time(context: Context, at_ms: int | None) -> None:
-    """Raise ``ConfigRefused`` unless the time of a request is in the next year, 0 or None."""
-    if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
-        rule = f"must be in the future, within a year: it is {timestamp(context.log_clock.agreed_ms())} now"
-        shown = timestamp(at_ms) if 0 < at_ms < _DATE_MS_MAX else f"{at_ms} (milliseconds since 1970)"
-        raise with_reason(ConfigRefused(f"the time {shown} {rule}"), "time-unfit")
-
-
 def check_not_early(context: Context, at_ms: int) -> None:
     """Raise ``ConfigRefused`` if an approval would apply a request at once, although its time may not have come."""
     clock = context.log_clock
@@ -377,9 +279,3 @@ def check_not_early(context: Context, at_ms: int) -> None:
             "a clock was ahead or has jumped, so this request might be applied before its time: follow the advice of "
             "`nacos-core doctor`, or approve it again in 10 minutes"
         )
-
-
-def _require_message(terms: Mapping[str, str], meaning: str) -> str:
-    if message := read_message(terms.get("changeMessage")):
-        return message
-    raise ConfigRefused(f"the change needs a message (parameter 'changeMessage') that says {meaning}")

@@ -5,7 +5,7 @@ from typing import Final
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.changes.review.api.gate import require_user
+from nacos_core.features.changes.review.api.wishes import require_user
 from nacos_core.features.changes.review.commands.protections import (
     Protect,
     ProtectWithAi,

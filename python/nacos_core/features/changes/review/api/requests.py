@@ -13,10 +13,10 @@ from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.changes.review import differences
 from nacos_core.features.changes.review.api.following import KeyFollower
-from nacos_core.features.changes.review.api.forecasts import Forecaster
-from nacos_core.features.changes.review.api.gate import check_not_early, check_references, check_time, require_user
+from nacos_core.features.changes.review.api.gate import check_not_early, check_references
 from nacos_core.features.changes.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
 from nacos_core.features.changes.review.api.viewers import build_viewer
+from nacos_core.features.changes.review.api.wishes import check_time, require_user
 from nacos_core.features.changes.review.commands.authoring import ReviseRequest, ScheduleRequest
 from nacos_core.features.changes.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.changes.review.edits import find_running
@@ -32,15 +32,14 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.proposals import Result, Unapplied
 from nacos_core.results.reviews import RequestedSteps, ReviewRequest, ShownRequest, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may
 from nacos_core.server.authorization import Action as Right
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
-from nacos_core.server.forecasts import Outdated, is_forecast
+from nacos_core.server.forecasts import Outdated
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
-from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, optional_flag, text
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, NOT_FOUND
@@ -171,7 +170,8 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
     if asked.renews:
         commands = context.state[Reviews].decode(request)
         await check_references(context, call.request, commands)
-        await context.writes.check(commands)
+        if refusal := (await context.writes.dry_run(commands, None)).refusal:
+            raise refusal
         await _check_rollbacks(call, request, commands)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
@@ -209,7 +209,7 @@ class Approval(Parameters):
 @endpoint(
     POST(*_paths("/approve")), access="permission", response=ReviewRequest, statuses=(404, 409), has_forecast=True
 )
-async def approve_request(call: Call, asked: Approval) -> Deferred:
+async def approve_request(call: Call, asked: Approval) -> Deferred | Unapplied:
     """Approve the request of another person. It is applied at once, or at its time."""
     request, user = await _find_latest(call, asked.id)
     if why := _find_why_not_reviewer(call, request):
@@ -226,19 +226,16 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
                 call.note(*entry)
 
     await _check_later(call, request)
-    is_due = request.stage == "open" and request.at_ms <= call.context.log_clock.agreed_ms()
-    is_current = asked.revision == request.revision and not call.context.state[Reviews].is_stale(request)
-    if is_due and is_current and not is_forecast(call.request):  # a forecast lists these objections
-        forecast = await call.context.own(Forecaster).foresee_approval(call.request, request)
-        require_confirmed(forecast.objections, read_confirmed(call.request))
     approval = ApproveRequest(request.id, user, asked.revision, read_message(asked.comment))
     if not request.keyed:
         return _propose(call, request, approval, record)
-    _when_decided(call, request, record)(await _approve_keys(call, approval))
+    if isinstance(result := await _approve_keys(call, approval), Unapplied):
+        return result
+    _when_decided(call, request, record)(result)
     return DEFERRED
 
 
-async def _approve_keys(call: Call, approval: ApproveRequest) -> Result:
+async def _approve_keys(call: Call, approval: ApproveRequest) -> Result | Unapplied:
     """Approve a request for keys on its latest base. Repeat that while changes of other keys come first."""
     for _ in range(APPROVALS_COUNT_MAX):
         try:
@@ -289,7 +286,7 @@ async def withdraw_request(call: Call, asked: Closing) -> Deferred:
 def _propose(
     call: Call, request: Request, command: Command, record: Callable[[Result], None] = lambda _: None
 ) -> Deferred:
-    call.context.writes.propose(command, _when_decided(call, request, record), call.request)
+    call.context.writes.propose(command, _when_decided(call, request, record), call.request, call.answer)
     return DEFERRED
 
 

@@ -55,7 +55,7 @@ async def _schedule_again(call: Call, request: Request) -> None:
         await context.writes.apply(ScheduleRequest(draft, exempt_namespaces), call.request)
         return
     approval = ApproveRequest(request.id, request.reviewer, request.revision, request.comment_before_hold)
-    if await context.writes.apply(approval, call.request) == "applied":
+    if await context.writes.apply(approval, call.request, is_forced=True) == "applied":
         for entry in request.describe_edits():
             call.note(*entry)
 

@@ -1,7 +1,6 @@
-"""Turns a plan into the command that starts its rollout. This is the step of the stage ``steps``."""
+"""Turns a plan into the command that starts its rollout. This is the step of the stage ``rollout``."""
 
-from collections.abc import Sequence
-
+from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.rollouts.checks import Checks, validate
@@ -14,7 +13,7 @@ from nacos_core.features.changes.rollouts.tasks.probes import check_reach
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.server.context import Context
 from nacos_core.server.review_terms import read_terms, wants_review
-from nacos_core.server.writes import Write
+from nacos_core.server.steps import Write
 
 
 async def read_plan(context: Context, plan: RolloutPlan) -> tuple[list[int], int, int, Checks]:
@@ -25,24 +24,23 @@ async def read_plan(context: Context, plan: RolloutPlan) -> tuple[list[int], int
     return *parse_plan(plan.steps, plan.pause_seconds, plan.tolerance_percent), checks
 
 
-async def start_planned(context: Context, writes: Sequence[Write]) -> None:
-    """Replace the apply of each write that has a plan."""
-    for write in writes:
-        if write.plan is not None:
-            apply = write.command
-            assert isinstance(apply, ApplyChanges), "only the handlers of applies take a plan"
-            command = StartChangeRollout(apply, *await read_plan(context, write.plan), apply.message)
-            assert write.request is not None, "only requests pass this stage"
-            is_later = bool(read_terms(write.request).get("reviewAt"))
-            if not is_later and (forecast := await context.writes.foresee(apply, write.request)).is_unchanged:
-                why = "there is nothing to roll out: everything is as this change would leave it"
-                raise NothingChanges(". ".join((why, *forecast.warnings)))
-            if wants_review(write.request) and not is_later:
-                command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal
-            keys = _list_keys(context, apply, is_later=is_later)
-            removed = [each.command.key for each in apply.changes if each.operation == "D"]
-            write.warnings += tuple(await foresee(context, write.request, keys, removed, command.steps[0]))
-            write.command = command
+async def start_planned(context: Context, write: Write) -> None:
+    """Replace the apply of a write that has a plan."""
+    apply, request, findings = write.command, write.request, write.findings
+    assert isinstance(apply, ApplyChanges), "only the handlers of applies take a plan"
+    assert write.plan is not None, "the step concerns no others"
+    assert request is not None, "only requests pass this stage"
+    command = StartChangeRollout(apply, *await read_plan(context, write.plan), apply.message)
+    is_later = bool(read_terms(request).get("reviewAt"))
+    if not is_later and findings.is_unchanged:
+        why = "there is nothing to roll out: everything is as this change would leave it"
+        raise NothingChanges(". ".join((why, *list_warnings(findings.meetings))))
+    if wants_review(request) and not is_later:
+        command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal
+    keys = _list_keys(context, apply, is_later=is_later)
+    removed = [each.command.key for each in apply.changes if each.operation == "D"]
+    findings.warnings += await foresee(context, request, keys, removed, command.steps[0])
+    write.command = command
 
 
 def _list_keys(context: Context, apply: ApplyChanges, *, is_later: bool) -> list[Key]:

@@ -7,7 +7,7 @@ members, so concurrent writes cannot share the same room.
 
 import logging
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
@@ -25,7 +25,7 @@ from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, walk
 from nacos_core.replication.retention import find_start
 from nacos_core.server.feature import Host
-from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.server.steps import HELD, Batch, Pause, Write
 from nacos_core.system.memory import MIB
 from nacos_core.system.troubles import Trouble
 
@@ -66,7 +66,6 @@ class MemoryAdmission:
         self._waiting: deque[_Waiting] = deque()
         self._waiting_bytes = 0
         self._wake = trio.Event()
-        self._is_stopped = False
         self._measured_at = self._logs_at = self._ages_at = float("-inf")
         self._measuring_seconds = 0.0
         self._freeing: Command | None = None
@@ -76,26 +75,27 @@ class MemoryAdmission:
         """Return the warnings."""
         return self.limits.room.find_troubles(self.usage)
 
-    def admit(self, write: Write) -> bool:
+    def admit(self, writes: Sequence[Write]) -> Sequence[Pause]:
         """Pass on a write that certainly fits. Others wait for a measurement, and later writes wait behind them."""
-        if write.command is self._freeing or type(write.command) is ForgetPast or self._is_stopped:
-            return True
+        (write,) = writes
+        if write.command is self._freeing or type(write.command) is ForgetPast:
+            return ()
         try:
             growth = _NO_GROWTH if self.limits.does_leader_check() else write.command.growth(self._state)
         except (*DECODING_ERRORS, NacosCoreError):
             growth = _NO_GROWTH  # it cannot be applied either
         if not self._waiting and (not growth.bytes_count or self._certainly_fits(growth)):
             self._reserved_bytes += growth.bytes_count
-            return True
+            return ()
         if growth.bytes_count and self._waiting_bytes > self.limits.room.limit_bytes:
             raise _overloaded()
         self._waiting_bytes += growth.bytes_count
         self._waiting.append(_Waiting(growth, write))
         self._wake.set()
-        return False
+        return (HELD,)
 
-    def passes_batch(self, batch: PlainWrites) -> bool:
-        """See ``Step.passes_batch``."""
+    def admit_batch(self, batch: Batch) -> bool:
+        """Return whether all publications of a batch certainly fit."""
         if self._waiting:
             return False
         if self.limits.does_leader_check():
@@ -105,12 +105,6 @@ class MemoryAdmission:
             return False
         self._reserved_bytes += growth.bytes_count
         return True
-
-    def stop(self) -> None:
-        """Pass on all writes from now on: the stopped log refuses them."""
-        self._is_stopped = True
-        while self._waiting:
-            self._answer(None)
 
     async def run(self) -> None:
         """Measure the state and decide about the waiting writes, until cancelled."""
@@ -253,7 +247,7 @@ class MemoryAdmission:
     def _answer(self, refusal: NacosCoreError | None) -> None:
         growth, write = self._waiting.popleft()
         self._waiting_bytes -= growth.bytes_count
-        write.resume(refusal)
+        self._host.context.writes.resume(write, refusal)
 
 
 def _overloaded() -> Overloaded:

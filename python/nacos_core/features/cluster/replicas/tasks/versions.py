@@ -1,6 +1,7 @@
 """The used version: raises it at the start, refuses commands of a later one, and records the members' versions."""
 
 import logging
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -15,7 +16,8 @@ from nacos_core.replication import commands, versions
 from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VersionState
-from nacos_core.server.writes import Encoded, PlainWrites, Write, Writes
+from nacos_core.server.steps import Batch, Pause, Write
+from nacos_core.server.writes import Encoded
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
@@ -66,27 +68,22 @@ class Versions:
         """Return the version of each member; None if it was never seen."""
         return {member.address: self._version_of(member.node_id) for member in self._members()}
 
-    def admit(self, writes: Writes, write: Write) -> bool:
-        """Give a write its log entry. This is the step of the stage ``version``."""
-        if self._has_begun or isinstance(write.command, Encoded) or not self._replica.leader_id:
-            self._add_entry(write)
-            return True
+    def concerns(self, pending: Write | Batch) -> bool:
+        """Return whether a write still needs its entry. All versions know plain publications."""
+        return not self._has_begun if isinstance(pending, Batch) else pending.origin != "forwarded"
 
-        async def begin_first() -> None:  # the first leader has come since the last attempt
-            await self.begin()
-            self._add_entry(write)
-
-        return writes.hold(write, begin_first)
-
-    def _add_entry(self, write: Write) -> None:
+    def admit(self, writes: Sequence[Write]) -> Iterator[Pause]:
+        """Give a write its log entry. This is a step of the stage ``entry``."""
+        (write,) = writes
+        if isinstance(write.command, Encoded):
+            write.entry = bytes(write.command.entry)
+            return
+        if not self._has_begun and self._replica.leader_id:  # the first leader has come since the last attempt
+            yield self.begin
         command = write.command if write.label is None else write.label(write.command)
-        if write.guard is not None:
-            command = write.guard(command)
-        write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
-
-    def passes_batch(self, batch: PlainWrites) -> bool:
-        """See ``Step.passes_batch``. All versions know plain publications."""
-        return self._has_begun
+        for guard in write.guards:
+            command = guard(command)
+        write.entry = self.encode(command)
 
     def encode(self, command: commands.Command) -> bytes:
         """Return the log entry for a command.

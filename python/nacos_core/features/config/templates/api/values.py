@@ -22,6 +22,8 @@ from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking import hiding
+from nacos_core.replication.proposals import Unapplied
+from nacos_core.results.applies import ApplySummary
 from nacos_core.results.values import (
     ChangedValue,
     NamedValue,
@@ -37,11 +39,11 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.numbers import integer
-from nacos_core.server.objections import read_confirmed, require_confirmed
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import read_terms
+from nacos_core.server.steps import Findings
 
 _PREVIEW_NAME: Final = "preview"
 
@@ -148,7 +150,7 @@ class SetValue(ChangeOfValue):
 
 
 @endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
-async def set_value(call: Call, asked: SetValue) -> ChangedValue:
+async def set_value(call: Call, asked: SetValue) -> ChangedValue | Unapplied:
     """Create or change a value, and fill in all configurations that refer to it. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
     await call.context.writes.confirm()
@@ -167,7 +169,7 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
 
 
 @endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
-async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue:
+async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue | Unapplied:
     """Remove a value that no configuration refers to. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
     await call.context.writes.confirm()
@@ -187,20 +189,22 @@ def _choose_text(asked: SetValue, old: Value | None) -> str | msgspec.UnsetType:
     return msgspec.UNSET
 
 
-async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
+async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue | Unapplied:
     command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
     users, users_count = await _find_users(call, change.reference)
-    writes, request = call.context.writes, call.request
-    forecast = await writes.foresee(command, request)
-    # Review refuses a schedule that changes nothing.
-    if forecast.is_unchanged and not (read_terms(request).get("reviewAt") or is_forecast(request)):
-        require_confirmed(forecast.objections, read_confirmed(request))
-        return ChangedValue(None, users, users_count, meetings=forecast.meetings, is_unchanged=asked.is_dry_run)
+    request = call.request
+    skips_unchanged = not read_terms(request).get("reviewAt")  # review refuses a schedule that changes nothing
+    applied: ApplySummary | Unapplied
     if asked.is_dry_run:
-        objections = await writes.find_objections(command, request, known=forecast.objections)
-        await writes.check([command], request, objections)
-        return ChangedValue(None, users, users_count, meetings=forecast.meetings)
-    applied = await apply_checked(call, command)
+        applied = await call.context.writes.dry_run([command], request, skips_unchanged=skips_unchanged)
+        applied.require_passed()
+    else:
+        applied = await apply_checked(call, command, skips_unchanged=skips_unchanged)
+    if isinstance(applied, Findings) and not is_forecast(request):
+        is_unchanged = asked.is_dry_run and applied.is_unchanged
+        return ChangedValue(None, users, users_count, meetings=applied.meetings, is_unchanged=is_unchanged)
+    if isinstance(applied, Unapplied):
+        return applied
     return ChangedValue(applied.id, users, users_count, change_id=applied.change_id)
 
 

@@ -6,16 +6,13 @@ Only the node that receives a write checks this. Members apply the log as it is,
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from functools import partial
-from itertools import islice
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection, is_confirmed
+from nacos_core.common.objections import Objection
 from nacos_core.domain.values.misfits import Misfit, check_places
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.values.filling import Filler, parse
@@ -25,10 +22,7 @@ from nacos_core.replication.commands import Command
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request, Write
-
-_AT_ONCE_COUNT: Final = 20
-"""Places that are checked before a write is held for the others."""
+    from nacos_core.server.steps import Write
 
 
 class _Finding(NamedTuple):
@@ -53,23 +47,13 @@ class PlaceGuard:
     def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: Write) -> bool:
-        """Object to each misfit that a write would add. Hold the write meanwhile if it has many places."""
-        if type(write.command) is PublishConfig or not _needs_check(write):  # the frequent case is no template
-            return True
-        first = list(islice(self._scan(write.command), _AT_ONCE_COUNT))
-        if len(first) < _AT_ONCE_COUNT:
-            write.objections += tuple(each.objection for each in first if each)
-            return True
-        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """See ``Step.check_all``."""
-        if writes and _needs_check(writes[0]):
-            scanned: list[_Finding | None] = []
-            findings = (each for write in writes for each in self._scan(write.command))
-            await self._context.background.for_each(findings, scanned.append)
-            writes[0].objections += tuple(each.objection for each in scanned if each)
+    def check(self, writes: Sequence[Write]) -> Iterator[None]:
+        """Object to each misfit that writes would add."""
+        for write in filter(_needs_check, writes):
+            for finding in self._scan(write.command):
+                if finding is not None:
+                    write.findings.objections.append(finding.objection)
+                yield
 
     def _scan(self, command: Command) -> Iterator[_Finding | None]:
         """Yield after each place."""
@@ -109,9 +93,7 @@ class PlaceGuard:
 
 
 def _needs_check(write: Write) -> bool:
-    if write.request is None and write.origin != "embedded":  # it belongs to a write that was checked
-        return False
-    return not is_confirmed("text-unfit", write.confirmed)
+    return write.origin != "client"  # such a write belongs to one that was checked
 
 
 def _check(key: Key, content: bytes, type: str, filler: Filler) -> Iterator[Misfit | None]:

@@ -12,7 +12,12 @@ from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import walk
 from nacos_core.server.authorization import ANY, REFUSED, check, may, passes
 from nacos_core.server.context import Context
-from nacos_core.server.writes import Request, Write
+from nacos_core.server.steps import Batch, Request, Write
+
+
+def may_be_template(pending: Write | Batch) -> bool:
+    """Return False for publications of plain contents, which are the frequent case."""
+    return isinstance(pending, Write) and type(pending.command) is not PublishConfig
 
 
 class ReferenceGuard:
@@ -21,17 +26,10 @@ class ReferenceGuard:
     def __init__(self, context: Context) -> None:
         self._context = context
 
-    def check(self, write: Write) -> bool:
+    def check(self, writes: Sequence[Write]) -> Iterator[None]:
         """Raise ``Denied`` if a write refers to a secret that its user may not use."""
-        if type(write.command) is not PublishConfig:  # the frequent case is no template
-            for _ in self._check_edits(write):
-                pass
-        return True
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Refuse a bulk write if ``check`` refuses one of its parts."""
-        checks = (step for each in writes for step in self._check_edits(each))
-        await self._context.background.for_each(checks, lambda _: None)
+        for write in writes:
+            yield from self._check_edits(write)
 
     def _check_edits(self, write: Write) -> Iterator[None]:
         """Check the edits of a write, and yield after each."""

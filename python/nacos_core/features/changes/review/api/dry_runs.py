@@ -1,25 +1,21 @@
-"""The last look at a write: it ends a forecast, and refuses a write whose forecast is outdated."""
+"""The steps that only dry runs need, and the one that binds a write to its forecast.
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
-from functools import partial
+A real write leaves conditions, quotas and fillings to the members, which check them in the order of the log. A dry run
+never gets there, so it asks the same rules on this member.
+"""
 
-from msgspec.structs import replace
+from collections.abc import Iterator, Sequence
 
 from nacos_core.common.names import SEEN_HEADER, Key
-from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.rollouts.plan import RELEASE
-from nacos_core.errors import CommandRefused, read_refusal
-from nacos_core.features.changes.review.api.forecasts import Forecaster
+from nacos_core.errors import read_refusal
 from nacos_core.features.changes.review.commands.authoring import ReviseRequest, ScheduleRequest, find_own
-from nacos_core.features.changes.review.commands.decisions import ApproveRequest
 from nacos_core.features.changes.review.commands.shared import find_refusal
 from nacos_core.features.changes.review.edits import find_plain
 from nacos_core.features.changes.review.meetings import changes_nothing
 from nacos_core.features.changes.review.merging import check_conditions
-from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.changes.review.survey import Items, Survey
 from nacos_core.features.changes.rollouts.commands import StartChangeRollout
-from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.edits import ConfigEdit, OfConfig, check_fillings
 from nacos_core.features.config.gray_commands import PublishGray
@@ -27,66 +23,67 @@ from nacos_core.features.config.releases import find_release
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command, digest_of, walk
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.results.meetings import Forecast, ForeseenItem, Picture
+from nacos_core.results.meetings import ForeseenItem
 from nacos_core.server.authorization import may, may_view
 from nacos_core.server.context import Context, Request
-from nacos_core.server.forecasts import Foreseen, Outdated, is_forecast, read_seen
-from nacos_core.server.objections import select_unconfirmed
-from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.server.forecasts import CHANGED_SINCE, Outdated, is_forecast, read_seen
+from nacos_core.server.review_terms import wants_review
+from nacos_core.server.steps import Batch, Write
 
 
-class Pictures:
-    """A step of the stage ``confirmation``. The gate calls it for the writes that it stores."""
+def is_direct_dry_run(pending: Write | Batch) -> bool:
+    """Return whether ``refuse_as_members`` concerns a write. The gate does the same for those that it would store."""
+    if isinstance(pending, Batch) or not pending.is_dry_run:
+        return False
+    return pending.request is not None and not wants_review(pending.request)
+
+
+def refuse_as_members(state: StateMachine, writes: Sequence[Write]) -> Iterator[None]:
+    """Raise the refusal that the members would give. This is a step of the stage ``validation``."""
+    commands = [each.command.unwrap() for each in writes]
+    revision = commands[0].change if isinstance(commands[0], ScheduleRequest) else commands[0]
+    if isinstance(revision, ReviseRequest):
+        revision.rebuild(state, find_own(state, revision.id, revision.user))
+    check_stored(state, commands)
+    for each in commands:
+        if isinstance(each, StartChangeRollout):
+            each.prepare(state)
+        elif isinstance(each, ApplyChanges):
+            yield from (None for _ in each.fill_all(state))
+
+
+def has_forecast(pending: Write | Batch) -> bool:
+    """Return whether a write asks for a forecast, or is bound to one."""
+    if isinstance(pending, Batch):
+        return pending.publications.has_header(SEEN_HEADER)
+    return is_forecast(pending.request) or bool(read_seen(pending.request))
+
+
+class Conclusion:
+    """The step of the stage ``conclusion``."""
 
     def __init__(self, context: Context) -> None:
         self._context, self._state = context, context.state
 
-    def check(self, write: Write) -> bool:
-        """Hold a write that asks for a forecast or is bound to one."""
-        if not (is_forecast(write.request) or read_seen(write.request)):
-            return True
-        return self._context.writes.hold(write, partial(self.check_all, write.request, [write]))
-
-    def passes_batch(self, batch: PlainWrites) -> bool:
-        """See ``Step.passes_batch``."""
-        return not batch.publications.has_header(SEEN_HEADER)
-
-    async def check_all(self, request: Request | None, writes: Sequence[Write]) -> None:
-        """Raise ``Foreseen`` or ``Outdated``, if the request asks for that. ``Writes.check`` does not end here."""
-        if request is not None and writes and writes[0].origin == "request":
-            await self.conclude(request, writes, partial(self._foresee, request, writes))
-
-    async def conclude(
-        self, request: Request, writes: Sequence[Write], foresee: Callable[[], Awaitable[Forecast]]
-    ) -> None:
-        """See ``check_all``. ``foresee`` raises the refusals that would come later."""
-        draft = self._context.writes.receipts.find(request)
-        if not (is_forecast(request) or read_seen(request)) or (draft and draft.commands):  # its own earlier writes
+    def check(self, writes: Sequence[Write]) -> Iterator[None]:
+        """Give a forecast its items and its `seen`. Raise ``Outdated`` if a write is bound to another one."""
+        request, findings = writes[0].request, writes[0].findings
+        assert request is not None, "only requests pass this stage"
+        if (draft := self._context.writes.receipts.find(request)) and draft.commands:  # its own earlier writes
             return
         items, states = Items(), list[object]()
-        await self._context.background.run_steps(self._read(request, writes, items, states))
-        seen = digest_of(states) or ""
+        yield from self._read(request, writes, items, states)
+        findings.seen = digest_of(states) or ""
         if not is_forecast(request):
-            if seen != read_seen(request):
-                raise Outdated("nothing was written, because something has changed since the forecast")
+            if findings.seen != read_seen(request):
+                raise Outdated(CHANGED_SINCE)
             return
-        forecast = await foresee()
-        if forecast.refusal:
-            raise CommandRefused(forecast.refusal)
-        objections = [*(each for write in writes for each in write.objections), *forecast.objections]
         # "Unchanged" would confirm a guess of the contents.
         may_compare = all(may(self._context, request, "r", "config", key) for key in items.keys if key[1])
+        findings.is_unchanged &= may_compare and bool(items.written)
         found: list[ForeseenItem] = []
-        await self._context.background.run_steps(self._list_items(request, writes, items, found))
-        picture = Picture(
-            seen,
-            is_unchanged=forecast.is_unchanged and may_compare and bool(items.written),
-            items=[it for it in found if may_view(self._context, request, (it.namespace, it.group, it.data_id))],
-            meetings=forecast.meetings,
-            objections=select_unconfirmed(objections, writes[0].confirmed),
-            warnings=[text for each in writes for text in each.warnings],
-        )
-        raise Foreseen(picture)
+        yield from self._list_items(request, writes, items, found)
+        findings.items = [it for it in found if may_view(self._context, request, (it.namespace, it.group, it.data_id))]
 
     def _read(self, request: Request, writes: Sequence[Write], items: Items, states: list[object]) -> Iterator[None]:
         """Collect the present state of all that the writes concern. It is the same with a review, a time or steps."""
@@ -132,25 +129,6 @@ class Pictures:
                     ForeseenItem(*key, "removes" if key in items.removed else "changes" if exists else "creates")
                 )
             yield
-
-    async def _foresee(self, request: Request, writes: Sequence[Write]) -> Forecast:
-        """Return the forecast of direct writes, or raise the refusal that the members would give."""
-        state, first = self._state, writes[0].command
-        if isinstance(first, ApproveRequest):
-            approved = first.check(state, self._context.log_clock.agreed_ms())
-            return await self._context.own(Forecaster).foresee_approval(request, approved)
-        revision = first.change if isinstance(first, ScheduleRequest) else first
-        if isinstance(revision, ReviseRequest):
-            revision.rebuild(state, find_own(state, revision.id, revision.user))
-        commands = [each.command.unwrap() for each in writes]
-        check_stored(state, commands)
-        for start in (each for each in commands if isinstance(each, StartChangeRollout)):
-            start.prepare(state)
-        is_calm = not (state[Rollouts].active or state.hub.configs.gray_count() or any(state[Reviews]))
-        if is_calm and len(writes) > CHANGES_COUNT_MAX:  # too large to be compared at once
-            return Forecast(False, [])
-        direct = [replace(write, command=command) for write, command in zip(writes, commands, strict=True)]
-        return await self._context.own(Forecaster).foresee(request, direct, None)
 
 
 def check_stored(state: StateMachine, commands: list[Command], *, has_conditions: bool = True) -> None:
