@@ -14,6 +14,7 @@ AT = TOMORROW.isoformat()
 LATER = {"review": "scheduled", "changeMessage": "later", "reviewAt": round(TOMORROW.timestamp() * 1000)}
 CS = "/nacos/v3/admin/cs"
 RECEIPT = {"Nacos-Receipt": "true"}
+TYPED = {"Nacos-Typed": "text"}
 KEYS = "debug: true\npool: 5\nversion: 1.9\n"
 BROKEN = "a: [1\nb: 2\n"
 LONG_BROKEN = "".join(f"key{number}: {number}\n" for number in range(2000)) + BROKEN
@@ -66,12 +67,13 @@ def whole(code, data_id, content, namespace="public", prepare=lambda client: Non
         prepare(client)
 
     given = "--file new" if "\n" in content else f"'{content}'"
+    typed = {"typed": "text"} if code == "replaces-content" else {}
     fields = name(data_id, namespace) | {"content": content} | (query or {})
     return Write(
         code,
         f"config set {data_id} {given} -n {namespace} {options}",
-        lambda client, **terms: client.config.set(data_id, content, **named, **terms),
-        Request(f"{CS}/config", fields, headers={} if "review" in fields else RECEIPT),
+        lambda client, **terms: client.config.set(data_id, content, **named, **typed | terms),
+        Request(f"{CS}/config", fields, headers={} if "review" in fields else RECEIPT | (TYPED if typed else {})),
         prepare_all,
         namespace,
     )
@@ -285,8 +287,8 @@ MISTAKES = {
     ),
     "apply-of-plain-cipher": folder("unencrypted", exported_with("configs/cipher-aes-db.yaml", KEYS)),
     "apply-of-unmarked-template": folder("unfilled-reference", exported_with("configs/db.yaml", REFERRING)),
-    "apply-of-mistyped-namespace": folder("unknown-namespace", exported_with("namespaces/prdo/configs/k.yaml", KEYS)),
-    "apply-outside-of-namespace": folder("other-namespace", exported_with("configs/n.yaml", KEYS), namespace="prod"),
+    "apply-of-joined-line": folder("invalid-syntax", exported_with("configs/k.yaml", "db:\n  url:h2\n")),
+    "apply-outside-of-namespace": folder("unknown-namespace", exported_with("configs/n.yaml", KEYS), namespace="prod"),
 }
 
 ORDINARY = {
@@ -309,6 +311,9 @@ ORDINARY = {
     "new-single-line": whole("", "greeting", "hello"),
     "changed-single-line": whole("", "greeting", "world", prepare=lambda it: it.config.publish("greeting", "hello")),
     "changed-single-key": whole("", "o.yaml", "pool: 6", prepare=lambda it: it.config.publish("o.yaml", "pool: 5\n")),
+    "one-line-from-a-file": whole("", "p.properties", "a=5\n"),
+    "path-from-a-file": whole("", "logo", "./logo.svg\n"),
+    "shorter-list-without-keys": whole("", "hosts", "db1", prepare=lambda it: it.config.publish("hosts", "db1\ndb2\n")),
     "host-name": whole("", "host", "db.example.com"),
     "json-in-one-line": whole(
         "", "a.json", '{"a": 1, "b": 3}', prepare=lambda it: it.config.publish("a.json", '{\n"a": 1,\n"b": 2\n}')
@@ -352,5 +357,12 @@ ORDINARY = {
             exported_with("configs/ci.yaml", REFERRING + "a: 1\n")(it),
         ),
     ),
-    "new-namespace-in-folder": folder("", exported_with("namespaces/staging/configs/k.yaml", KEYS)),
+    "emptied-value-in-folder": folder(
+        "",
+        lambda it: (
+            it.values.set("host", "db1"),
+            exported_with("values.yaml", "host: ''\ndb.password: {secret: true}\n")(it),
+        ),
+    ),
+    "new-namespace-in-folder": folder("", exported_with("namespaces/prod2/configs/k.yaml", KEYS)),
 }

@@ -39,7 +39,7 @@ def test_client_objects_in_the_place_of_nacos(server, name):
         write.prepare(client)
         before = list(client.changes.list())
         with pytest.raises(nacos_core.Objected) as raised:
-            write.call(client, typed="text")
+            write.call(client)
         assert ([each.code for each in raised.value.objections], list(client.changes.list())) == ([write.code], before)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 import nacos_core
 from nacos_core.features.config.api import copies
-from objections.tables import BROKEN, KEYS, LONG_BROKEN, REFERRING, TOMORROW
+from objections.tables import BROKEN, KEYS, LONG_BROKEN, MAVEN, REFERRING, TOMORROW
 from support import stopped
 from support.commands import Commands
 from support.patience import PATIENCE_S
@@ -66,14 +66,14 @@ def test_nacos_clients_get_the_answers_of_nacos(server, client):
 def test_one_answer_has_all_objections_and_each_needs_its_code(client):
     client.config.set("a.yaml", KEYS)
     client.config.set("a.yaml", KEYS + "a: 1\n", at=TOMORROW)
-    assert codes_of(lambda: client.config.set("a.yaml", "a: [")) == [
+    assert codes_of(lambda: client.config.set("a.yaml", "a: [", typed="text")) == [
         "ends-change",
         "invalid-syntax",
         "replaces-content",
     ]
-    assert codes_of(lambda: client.config.set("a.yaml", "a: [", force=["ends-change", "invalid-syntax"])) == [
-        "replaces-content"
-    ]
+    assert codes_of(
+        lambda: client.config.set("a.yaml", "a: [", typed="text", force=["ends-change", "invalid-syntax"])
+    ) == ["replaces-content"]
     with pytest.raises(nacos_core.SettingsError, match="codes of objections"):
         client.config.set("a.yaml", "a: [", force="false")
 
@@ -112,13 +112,32 @@ def test_approval_that_would_abort_a_rollout_needs_a_confirmation(team):
     assert admin.changes.approve(request, revision=1, force=True).state == "applied"
 
 
-def test_undo_that_takes_a_configuration_from_its_listeners_needs_a_confirmation(server, client):
-    created = client.config.set("a", "1")
-    with client.config.watch("a"):
-        client.config.get("other")  # it follows the request that listens
-        assert [each.code for each in client.changes.get(created).objections] == ["has-listeners"]
-        assert "has listeners" in Commands(server.url).refused("changes", "undo", created.id, "--yes")
-        assert client.changes.undo(created, force=True).state == "done"
+def test_plan_lists_the_objections_of_client_and_node_beside_its_errors(server, client, tmp_path):
+    client.namespaces.create("prod")
+    (tmp_path / "configs").mkdir()
+    for name, content in {"a.yaml": "db:\n  url:h2\n", "b.yaml": REFERRING, "c.yaml": BROKEN}.items():
+        (tmp_path / "configs" / name).write_text(content)
+    with server.client(namespace="prod") as prod:
+        plan = prod.config.plan(tmp_path)
+        with pytest.raises(nacos_core.PlanRefused, match=r"(?s)b\.yaml is no template.*c\.yaml"):
+            prod.config.apply(tmp_path)
+    assert [(each.code, each.item[-6:]) for each in plan.objections] == [
+        ("unfilled-reference", "b.yaml"),
+        ("invalid-syntax", "a.yaml"),
+        ("unknown-namespace", ""),
+    ]
+
+
+def test_stored_fault_is_excused_only_for_a_user_who_may_see_it(team):
+    """Otherwise the answer would tell a mere writer whether a guess resembles the stored content."""
+    admin, ann = team
+    admin.namespaces.create("drop")
+    admin.permissions.grant("writers", "drop:*:*", "w")
+    with nacos_core.connect(ann.server, namespace="drop", username="ann", password="password of ann") as writer:
+        for each in (ann, writer):
+            each.config.publish("a.yaml", MAVEN, type="yaml")
+        assert codes_of(lambda: writer.config.set("a.yaml", MAVEN)) == ["invalid-syntax"]
+    assert ann.config.set("a.yaml", MAVEN + "a: 1\n").state == "done"
 
 
 def test_promotion_of_a_password_needs_a_confirmation(server, client):
@@ -197,6 +216,8 @@ def test_import_beyond_one_entry_needs_a_confirmation(client, tmp_path, monkeypa
     monkeypatch.setattr(copies, "CHANGES_COUNT_MAX", 2)
     archive = pack(tmp_path / "all.zip", "a", "m", "z")
     assert codes_of(lambda: client.config.import_archive(archive)) == ["not-atomic"]
+    with pytest.raises(nacos_core.Objected, match="cannot be undone"):
+        client.config.import_archive(archive)
     assert client.config.import_archive(archive, force=["not-atomic"]).details.succ_count == 3
 
 

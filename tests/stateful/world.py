@@ -28,7 +28,7 @@ from stateful.refusals import list_reasons
 from stateful.site import CONFIGS, Site
 
 REFUSALS = (nacos_core.ServerRefused, nacos_core.PlanRefused, CommandRefused, InvalidParameter, SettingsError)
-_CONFIRMED = ["ends-change", "replaces-content", "has-listeners", "plain-secret"]
+_CONFIRMED = ["ends-change", "replaces-content", "plain-secret"]
 """The model is about what follows such writes."""
 _FAILURES = (*REFUSALS, nacos_core.Unreachable, nacos_core.OutcomeUnknown)
 MOMENT = timedelta(seconds=6)

@@ -28,7 +28,7 @@ _SETTING: Final = re.compile(r"([\w.@\[\]-]+)\s*(?:=(?!=*\Z)|:\s)")
 
 
 def object_to_line(
-    key: Key, type: str, new: str, old: str, typed: Typed = "text", *, may_view: bool = True
+    key: Key, type: str, new: str, old: str, typed: Typed, *, may_view: bool = True
 ) -> Iterator[Objection]:
     """Object to a content that a person has typed, and has probably meant as the name of a file or as one key.
 

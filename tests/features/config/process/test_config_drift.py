@@ -118,7 +118,7 @@ def test_unknown_is_not_shown_as_fine(server: nacos_core.testing.Server, folder:
 
 
 @pytest.mark.thorough
-def test_approved_apply_is_no_drift_but_those_of_people_are(start_node: StartNode, folder: Folder) -> None:
+def test_approved_apply_is_no_drift_but_an_override_is(start_node: StartNode, folder: Folder) -> None:
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
     team, folder.url = Team(node.port), f"http://{node.address}"
     team.add("pipeline", prod="rw")
@@ -148,5 +148,4 @@ def test_approved_apply_is_no_drift_but_those_of_people_are(start_node: StartNod
     assert (run("reader", "plan", "threads: 3\n"), ": incident 43;" in folder.errors) == (1, True)
 
     assert run("ann", "apply", "threads: 60\n") == 0
-    assert (run("pipeline", "apply", "threads: 3\n"), "from a folder of ann" in folder.errors) == (1, True)
-    assert (run("pipeline", "apply", "threads: 60\n"), run("pipeline", "apply", "a: 1", "--review", "commit")) == (0, 0)
+    assert run("pipeline", "apply", "a: 1", "--review", "commit") == 0, "the user of an apply does not matter"

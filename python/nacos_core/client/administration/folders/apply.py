@@ -37,12 +37,11 @@ from nacos_core.client.spelling import option
 from nacos_core.common.meetings import list_warnings
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.objections import Objection
-from nacos_core.common.suggestions import explain_unknown_namespace, most_similar
 from nacos_core.common.wording import Parameter
-from nacos_core.config_folders.folder import BLANK_REMEDY, SeedFolder
-from nacos_core.domain.config.objections import object_to_namespace
+from nacos_core.config_folders.folder import BLANK_REMEDY, STRAY_REMEDY, SeedFolder
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
+from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.meetings import Forecast
@@ -51,6 +50,7 @@ _NOT_ATOMIC: Final = (
     "changes are made one by one, not all or nothing, and cannot be taken back as a whole: "
     "this server has no atomic apply"
 )
+_OF_CONTENTS: Final = ("invalid-syntax", "conflict-marks")
 
 
 class _Prepared(NamedTuple):
@@ -99,7 +99,8 @@ class Run:
         elif not await ask(confirm, shown):
             raise PlanRefused("nothing was applied", shown)
         if shown.errors:
-            raise PlanRefused(f"nothing was applied: {'; '.join(shown.errors)}", shown)
+            reasons = *map(str, shown.objections), *shown.errors
+            raise PlanRefused(f"nothing was applied: {'; '.join(reasons)}", shown)
         await self._remote.settle(shown.objections)
 
         # Requests end afterwards where possible, so that a refused apply leaves them.
@@ -177,8 +178,10 @@ class Run:
             revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
             await server.admin.read_many(config_plan.VERSION_PATH, revealed)
         forecast = await meetings.foresee(server, found, _build_set(found), loaded, terms or Terms())
-        drift = await config_drift.find_drift(server, found, exports.Reach(folder), is_author=terms is not None)
-        of_changes = [each for each in forecast.objections if each.code == "ends-change"]
+        drift = await config_drift.find_drift(server, found, exports.Reach(folder))
+        of_changes = [
+            each for each in forecast.objections if each.code == "ends-change" and "kind" not in each.arguments
+        ]
         drift = drift._replace(ended=[each.arguments["id"] for each in of_changes])
         if drift.is_doubtful and self._scope.get("accept_drift", "").strip() == drift.code:
             self._remote.accept(*(each.code for each in (*drift.objections, *of_changes)))
@@ -187,15 +190,28 @@ class Run:
 
         if self._scope.get("check", True):
             shown.errors, shown.warnings = await _check_contents(found)
+        has_failed = bool(shown.errors)
         # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
         shown.warnings += _warn_of_server(server, found, forecast, opened)
         if drift.obstacle and drift.is_doubtful:
             shown.warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
-        objections = (*drift.objections, *forecast.objections, *self._list_objections(found))
+        of_node = self._drop_known(forecast.objections, found, has_failed=has_failed)
+        objections = (*drift.objections, *of_node, *self._list_objections(found))
         shown.objections = self._remote.select_unconfirmed(objections)
         return _Prepared(server, found, drift, opened, shown)
+
+    def _drop_known(self, objections: list[Objection], found: Plan, *, has_failed: bool) -> list[Objection]:
+        """Return the objections of the node, without the faults of exported files and those that are errors here."""
+        copied = set(map("/".join, found.copied))
+        inherited = [each for each in objections if each.code in _OF_CONTENTS and each.item in copied]
+        rest = [each for each in objections if each not in inherited]
+        self._remote.accept(*{each.code for each in inherited} - {each.code for each in rest})
+        checked = {each.name for each in found.steps if has_failed and each.new and each.new.type != DEFAULT_TYPE}
+        return [
+            it for it in rest if not (it.code in _OF_CONTENTS and it.item in checked and "kind" not in it.arguments)
+        ]
 
     def _check_group(self, found: Plan) -> None:
         if self._group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
@@ -241,19 +257,13 @@ class Run:
         if self._scope.get("namespace") is None and own != DEFAULT_NAMESPACE and changed - {own}:
             text = f"this changes {', '.join(sorted(changed - {own}))}"
             text += f", because the default namespace does not limit a folder to {own}"
-            yield Objection.of("other-namespace", text, t"{Parameter('namespace')} does")
-        for id in found.new_namespaces:  # a folder names new namespaces all the time, but rarely such a similar one
-            if id != self._scope.get("namespace") and most_similar(id, found.known_namespaces, 0.7):
-                yield object_to_namespace(id, explain_unknown_namespace(id, found.known_namespaces))
-        for step in found.steps:
-            if step.old is None and step.name.endswith((".orig", ".rej", ".bak")):
-                text = f"{step.name} looks like a backup of an editor or of Git"
-                yield Objection("stray-file", text, "delete the file", step.name)
+            yield Objection.of("unknown-namespace", text, t"{Parameter('namespace')} does")
 
     def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
         for key, is_stored in found.blank.items():
             if not is_stored:
                 yield f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}"
+        yield from (f"{path} looks like a backup and is skipped. {STRAY_REMEDY}" for path in folder.stray)
         yield from (*_find_accidents(found), *config_plan.find_unmarked(found, folder), *found.values.warnings)
         kept = found.kept if self._prunes else {}
         yield from (f"{option('--prune', 'prune')} keeps {'/'.join(key)}: {why}" for key, why in kept.items())
@@ -265,7 +275,8 @@ async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
     """Return the errors and the warnings of the checks. The last error says how to skip them."""
     errors, warnings = await config_plan.find_mistakes(found)
     if errors:
-        remedy = f"{option('--no-check', 'check=False')} skips them"
+        remedy = "the type text in .metadata.yml exempts one file from the syntax, "
+        remedy += f"and {option('--no-check', 'check=False')} skips them all"
         errors.append(f"{len(errors)} of the new contents failed the checks; {remedy}")
     return errors, warnings
 

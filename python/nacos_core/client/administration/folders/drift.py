@@ -34,7 +34,7 @@ class Drift(NamedTuple):
     plan: Plan
     undone: list[Undone]
     unconfirmed: dict[Key, str]
-    """The revisions on which folder and server agree, or which it has exported, without a record for this user."""
+    """The revisions on which folder and server agree, or which it has exported, without a record."""
     obstacle: str = ""
     """Why nothing is known."""
     ended: Sequence[str] = ()
@@ -66,12 +66,11 @@ class Drift(NamedTuple):
         return FoundDrift(not self.obstacle, items, self.code if self.is_doubtful else None)
 
 
-async def find_drift(server: AnyServer, plan: Plan, exports: Callable[[Key], str], *, is_author: bool) -> Drift:
+async def find_drift(server: AnyServer, plan: Plan, exports: Callable[[Key], str]) -> Drift:
     """Ask the server about all versions that a plan has read.
 
     Args:
         exports: returns the position at which an item was exported into the folder.
-        is_author: this user applies the plan. A pipeline plans as another user, so only then do users count.
     """
     if not server.is_own:
         return Drift(plan, [], {}, f"{server.kind} records no applies")
@@ -82,9 +81,9 @@ async def find_drift(server: AnyServer, plan: Plan, exports: Callable[[Key], str
         standings += decode(await server.admin.send_json(f"{APPLY_PATH}/drift", {}, body), Standings).versions
     undone, unconfirmed = [], {}
     for key, each in zip(revisions, standings, strict=True):
-        if each.standing == "confirmed" or (each.standing == "other-user" and not is_author):
+        if each.standing == "confirmed":
             continue
-        if key in agreed or each.standing == "exported":
+        if key in agreed or each.standing in ("exported", "other-user"):  # a node of 0.8.0 wants each user recorded
             unconfirmed[key] = revisions[key]
         elif each.objection:
             undone.append(Undone(key, steps[key][0], each))

@@ -15,7 +15,7 @@ from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
 from nacos_core.results.meetings import Forecast
 
-_CHECKED: Final = "invalid-syntax,undoes-change,unknown-namespace"
+_CHECKED: Final = "undoes-change,unknown-namespace"
 """The plan finds these objections itself, also for Nacos or without the right to create namespaces."""
 
 
@@ -32,7 +32,11 @@ async def foresee(
         with suppress(ServerRefused):  # the plan or the apply reports its mistakes
             has_steps = terms.get("steps") is not None
             flags = {"inSteps": has_steps, "folder": True, "force": _CHECKED}
-            forecast = await forecasts.foresee(server.admin, changes, terms.get("at"), **flags)
+            # A node names only the first objections of a code. The plan excuses those to copies, so they come last.
+            publish = sorted(
+                changes["publish"], key=lambda it: (it["namespaceId"], it["groupName"], it["dataId"]) in plan.copied
+            )
+            forecast = await forecasts.foresee(server.admin, changes | {"publish": publish}, terms.get("at"), **flags)
     if forecast is None:
         return Forecast()
     by_id = {each.id: each for each in opened}

@@ -41,7 +41,8 @@ from nacos_core.server.review_terms import wants_review
 
 _NOT_ATOMIC: Final = Objection(
     "not-atomic",
-    "these copies are too large to be written all or nothing, so a failure could stop them halfway",
+    "these copies are too large to be written all or nothing, so a failure could stop them halfway, "
+    "and they cannot be undone as a whole",
     f"copy at most {CHANGES_COUNT_MAX} configurations and {CHANGES_BYTES_MAX >> 20} MiB at once",
 )
 

@@ -27,6 +27,7 @@ from nacos_core.formats.validation.schema import explain_unenforced, is_schema
 from nacos_core.replication.commands import Command
 from nacos_core.server.authorization import may_enter, may_view
 from nacos_core.server.context import Context
+from nacos_core.server.objections import read_typed
 from nacos_core.server.steps import Pause, Request, Write
 
 
@@ -57,7 +58,7 @@ class Objector:
                             syntax.add(edit, new, filler)
                     yield
                 if isinstance(command, ApplyChanges):
-                    yield from map(found.extend, self._object_to_apply(command))
+                    yield from map(found.extend, self._object_to_apply(request, command))
                     namespaces.update(each.namespace for each in command.values if each.text is not None)
                     namespaces.difference_update(command.new_namespaces)
 
@@ -72,10 +73,14 @@ class Objector:
         if isinstance(edit, PublishConfig | PublishGray) and not _takes_back(write.command):
             if old is None:
                 yield from objections.object_to_plain_text(edit.key)
-            if len(new.content) <= objections.LINE_BYTES_MAX and _is_whole(request, write, edit):
+            if (
+                (typed := read_typed(request))
+                and len(new.content) <= objections.LINE_BYTES_MAX
+                and _is_blind(request, edit)
+            ):
                 before = old.text if old else ""
                 yield from objections.object_to_line(
-                    edit.key, new.type, new.content.decode(), before, may_view=is_visible
+                    edit.key, new.type, new.content.decode(), before, typed, may_view=is_visible
                 )
             if b"<<<<<<< " in new.content:
                 before = old.text if old and is_visible else ""
@@ -90,10 +95,14 @@ class Objector:
             remedy = t"attach a JSON Schema, and give the type with {Parameter('type')}"
             yield Objection.of("schema-unenforced", text, remedy, "/".join(edit.key), {"type": new.type})
 
-    def _object_to_apply(self, command: ApplyChanges) -> Iterator[Sequence[Objection]]:
+    def _object_to_apply(self, request: Request, command: ApplyChanges) -> Iterator[Sequence[Objection]]:
         """Yield after each item."""
         if not _takes_back(command):
-            is_typed = not command.changes  # an extraction only moves texts that clients have already
+            # An extraction only moves texts that clients have already, and an apply has its texts from files.
+            is_apply = isinstance(command, ApplyFolder) or (
+                isinstance(request, HttpRequest) and request.path.endswith("/apply")
+            )
+            is_typed = not (command.changes or is_apply)
             yield from (list(object_to_value(self._state[Values], it, is_typed=is_typed)) for it in command.values)
         if isinstance(command, ApplyFolder):
             yield from object_to_drift(self._state, command)
@@ -129,12 +138,6 @@ def _is_marked_plain(request: Request, edit: ConfigEdit) -> bool:
     return isinstance(edit, PublishWithValues) or _read_parameter(request, "values").lower() == "false"
 
 
-def _is_whole(request: Request, write: Write, edit: PublishConfig | PublishGray) -> bool:
-    """Return whether the author has written a content without a look at the present one, as far as that shows."""
-    command = write.command
-    if edit.cas_md5 not in ("", NO_CONTENT_MD5) or write.label or write.is_computed:
-        return False
-    if isinstance(command, ApplyChanges):  # `config set --steps`; all others name the revisions that they have read
-        is_single = write.plan is not None and len(command.changes) == 1 and not isinstance(command, ApplyFolder)
-        return is_single and _read_parameter(request, "keepBase") != "true"
-    return True
+def _is_blind(request: Request, edit: PublishConfig | PublishGray) -> bool:
+    """Return whether a write has no condition, so that its author may not have seen the present content."""
+    return edit.cas_md5 in ("", NO_CONTENT_MD5) and _read_parameter(request, "keepBase") != "true"

@@ -31,7 +31,7 @@ def check_last_serving(
     objections = []
     if serving and serving.issubset(stopped):
         text = f"no other instance of {service[2]} is serving, so calls to it will fail"
-        objections.append(Objection("last-serving", text, "start another instance first", "/".join(service)))
+        objections.append(Objection("cuts-off", text, "start another instance first", "/".join(service)))
     if is_forecast(call.request) and (objections or not goes_on):
         return Findings(objections)
     require_confirmed(objections, read_confirmed(call.request))

@@ -98,8 +98,8 @@ class ListedNames(Parameters):
 def _foresee_registration(call: Call, asked: RegisteredInstance) -> Findings:
     cluster, address = asked.cluster or DEFAULT_CLUSTER, f"{asked.ip}:{asked.port}"
     text = f"{address} is registered in the cluster {cluster} already, so it would be replaced or listed twice"
-    names = {"address": address, "cluster": cluster}
-    objection = Objection("is-registered", text, "change that instance", "/".join(asked.service), arguments=names)
+    names = {"address": address, "cluster": cluster, "kind": "instance"}
+    objection = Objection("replaces-content", text, "change that instance", "/".join(asked.service), arguments=names)
     is_known = any(each.cluster == cluster for each in find_registered(call, asked.service, asked.ip, asked.port))
     return Findings([objection] if is_known else [])
 

@@ -179,7 +179,7 @@ def test_second_registration_has_an_objection(team: Team) -> None:
 
     assert find_codes() == find_codes() == []
     team.admin.do("POST", "/nacos/v3/admin/ns/instance", **INSTANCE)
-    assert (find_codes(), find_codes(port=81), find_codes(clusterName="b")) == (["is-registered"], [], [])
+    assert (find_codes(), find_codes(port=81), find_codes(clusterName="b")) == (["replaces-content"], [], [])
     assert foresee(team.add("eve", prod="r"), "POST", "/nacos/v3/admin/ns/instance", **INSTANCE).status == 403
 
 

@@ -4,14 +4,12 @@ import re
 
 import pytest
 
-import nacos_core
 from features.changes.review.wire.test_review import OLD, in_seconds
 from features.naming.process.test_history_and_callers import Application
 from nacos_core.system.clock import timestamp
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands
-from support.patience import wait_until
 from support.reviews import Team, id_of
 from support.values import done, publish_template, served, set_value
 
@@ -224,14 +222,6 @@ def test_likely_mistakes_meet_objections(ann):
 def test_plan_warns_that_the_variable_does_not_select_a_namespace(ann, monkeypatch):
     monkeypatch.setenv("NACOS_CORE_NAMESPACE", "test")
     assert "does not limit a folder to test" in ann.commit(a="sale: on").run("config", "plan", ann.folder).err
-
-
-def test_undo_warns_before_it_removes_what_clients_use(ann):
-    ann.ok("config", "set", "new", "1")
-    undo = ("changes", "undo", find_id(ann.ok("changes")), "--dry-run")
-    assert "listeners" not in ann.run(*undo).err
-    with nacos_core.connect(ann.url, username="ann", password="password of ann") as client, client.config.watch("new"):
-        wait_until(lambda: "which has listeners: 1" in ann.run(*undo).err)
 
 
 def test_open_changes_are_hidden_from_a_user_without_permission(team, ann):

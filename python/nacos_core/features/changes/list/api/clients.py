@@ -4,14 +4,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection
 from nacos_core.consensus.membership.client_topics import DELIVERIES, PlannedDelivery
 from nacos_core.features.changes.list.api.rows import RowBuilder
 from nacos_core.features.changes.list.index import Index
 from nacos_core.features.changes.rollouts.state import Rollouts
-from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.receivers import count_receivers
-from nacos_core.replication.commands import Command
 from nacos_core.results.changes import ChangeClients, ChangeRow, ReturnedClients
 from nacos_core.server.authorization import may
 from nacos_core.server.call import Call
@@ -82,19 +79,3 @@ async def find_returned(call: Call, index: Index, builder: RowBuilder) -> Return
         gray_count += sum(bool(each.gray_name) and each.md5 == each.current_md5 for each in listeners)
     count, lacking_count = sum(it.count for it in counts.values()), sum(it.behind_count for it in counts.values())
     return ReturnedClients(count, lacking_count, sorted(addresses)[:_NAMED_COUNT_MAX], silent_count, gray_count)
-
-
-async def object_to_undo(call: Call, command: Command) -> list[Objection]:
-    """Object to an undo that removes a configuration with listeners. Its author may expect an older content."""
-    context, changes = call.context, command.changes if isinstance(command, ApplyChanges) else []
-    if not (removed := [each.command.key for each in changes if each.operation == "D"]):
-        return []
-    found, _ = await count_receivers("", context.cluster_query, context.background.for_each)
-    counts = {"/".join(key): str(found[key].count) for key in removed if key in found and found[key].count}
-    remedy = "publish another content instead"
-    return [
-        Objection(
-            "has-listeners", f"the undo removes {item}, which has listeners: {count}", remedy, item, {"count": count}
-        )
-        for item, count in counts.items()
-    ]

@@ -6,7 +6,6 @@ from nacos_core.common.objections import Objection
 from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError
-from nacos_core.features.changes.list.api.clients import object_to_undo
 from nacos_core.features.changes.list.api.keys import keep_later_keys
 from nacos_core.features.changes.list.api.rows import Rights
 from nacos_core.features.changes.list.index import Index
@@ -91,7 +90,7 @@ class Undoing:
         return found.objections
 
     async def _find_options(self, command: Command) -> WriteOptions:
-        options = WriteOptions(known_objections=await object_to_undo(self._call, command))
+        options = WriteOptions()
         if isinstance(command, ConfigEdit):  # a gray release, whose command cannot say what it takes back
             part = partial(PartOf, name=self._name, kind="gray", user=self._author, message=self._message)
             options["label"] = partial(part, undoes=self._change.record.released_id)
