@@ -10,6 +10,7 @@ import nacos_core
 from nacos_core.cli.dev.other_target import explain_other_target
 from nacos_core.cli.shared.target import Target
 from nacos_core.client import contexts
+from nacos_core.common.wording import action
 from support import stopped
 from support.patience import PATIENCE_S
 from support.terminals import type_in
@@ -64,7 +65,7 @@ def test_write_with_two_named_namespaces_is_refused(prod, monkeypatch):
     contexts.save(contexts.Context("dev", prod.url, "dev"))
     monkeypatch.setenv("NACOS_CORE_NAMESPACE", "shop")
     assert type_in("config set b 1 --context dev").code == 2
-    with pytest.raises(nacos_core.SettingsError, match="the argument namespace"):
+    with pytest.raises(nacos_core.SettingsError, match="choose with `namespace`"):
         nacos_core.connect(context="dev")
     assert type_in("config set b 1 --context dev -n shop", "y\n").code == 0
 
@@ -83,22 +84,22 @@ def test_printed_undo_reaches_the_server_of_its_write(prod, staging, monkeypatch
 
 
 @pytest.mark.parametrize(
-    ("text", "added"),
+    ("suggested", "line"),
     [
-        ("`nacos-core changes{}` lists them", " --context c"),
-        ("a second person: `nacos-core changes show change-3{}` (a note)", " --context c"),
-        ("`nacos-core config gray stop a{}`", " --context c --namespace n --group g"),
-        ("`nacos-core value set a --namespace other{}`", " --context c"),
-        ("`nacos-core naming drain 10.0.0.1:80{}` covers all", " --context c"),
-        ("nacos-core role add{} -- -role ann", " --context c"),
-        ("`nacos-core cluster recover{}`", ""),
-        ("`nacos-core login --context other{}`", ""),
-        ("`nacos-core of a later version{}`", ""),
+        (action("changes"), "changes --context c"),
+        (action("changes show", "change-3"), "changes show change-3 --context c"),
+        (action("config gray stop", "a"), "config gray stop a --context c --namespace n --group g"),
+        (action("value set", "a", namespace="other"), "value set a --namespace other --context c"),
+        (action("naming drain", "10.0.0.1:80"), "naming drain 10.0.0.1:80 --context c"),
+        (action("role add", "-role", "ann"), "role add --context c -- -role ann"),
+        (action("cluster recover"), "cluster recover"),
+        (action("login", context="other"), "login --context other"),
+        (action("of a later version"), "of a later version"),
     ],
 )
-def test_suggested_command_gets_the_options_that_it_takes(text, added):
-    target = Target({"--context": "c", "--namespace": "n", "--group": "g"})
-    assert target.complete(text.format(""), is_for_person=False) == text.format(added)
+def test_suggested_command_gets_the_options_that_it_takes(suggested, line):
+    reader = Target({"context": "c", "namespace": "n", "group": "g"}).choose_reader(is_for_person=False)
+    assert reader.render(t"run {suggested}") == f"run `nacos-core {line}`"
 
 
 def test_command_in_stored_data_stays_as_it_is(prod):
@@ -216,7 +217,7 @@ def test_dev_says_that_commands_go_elsewhere(prod):
 
 def test_message_names_the_option_or_the_argument(prod):
     assert "omit --group" in type_in("naming nearest --group g").err
-    with prod.client() as client, pytest.raises(nacos_core.SettingsError, match="omit group"):
+    with prod.client() as client, pytest.raises(nacos_core.SettingsError, match="omit `group`"):
         client.naming.nearest(group="g")
 
 

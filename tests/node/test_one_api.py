@@ -11,7 +11,6 @@ import pytest
 
 import nacos_core
 from nacos_core.integrations.httpx import ServiceTransport
-from nacos_core.node.arguments import naming_arguments
 from support.node_thread import NodeThread
 from support.paths import ROOT
 from support.patience import PATIENCE_S
@@ -158,9 +157,11 @@ def test_class_of_a_client_points_to_connect(kind):
         ({"host": "0.0.0.0"}, "authentication with auth=True, or accept the risk with insecure=True."),
         ({"host": "0.0.0.0", "auth": "console"}, 'no login with auth="console": anyone'),
         ({"heartbeat_ms": 900}, "heartbeat_ms=900 must be at most half of election_timeout_ms=500,"),
-        ({"tls_cert": "a.pem"}, "tls_cert= and tls_key= belong together"),
-        ({"admin_password": "a", "password_min_length": 8}, "admin_password= is shorter than password_min_length=8"),
-        ({"backup_every": "1h"}, "need both backup_every= and backup_folder="),
+        ({"tls_cert": "a.pem"}, "`tls_cert` and `tls_key` belong together"),
+        ({"admin_password": "a", "password_min_length": 8}, "`admin_password` is shorter than password_min_length=8"),
+        ({"backup_every": "1h"}, "need both `backup_every` and `backup_folder`"),
+        ({"join": "127.0.0.1:1", "port": 0}, "port=0 selects a random port"),
+        ({"cluster": "127.0.0.1:1", "join": "127.0.0.1:2"}, "`cluster` creates a cluster and `join` enters"),
         ({"port": "abc"}, "port = 'abc': must be a whole number"),
         ({"port": 70000}, "port = 70000: must be a whole number"),
         ({"push_merge_ms": "soon"}, "push_merge_ms = 'soon': must be a number"),
@@ -170,25 +171,6 @@ def test_errors_name_arguments(settings, text):
     with pytest.raises(nacos_core.SettingsError) as caught, nacos_core.open_node(**settings):
         pass
     assert (text in str(caught.value), "--" in str(caught.value)) == (True, False), caught.value
-
-
-@pytest.mark.parametrize(
-    ("text", "reworded"),
-    [
-        ("give --data-key-file FILE with this key", "give data_key_file=FILE with this key"),
-        ("so --advertise host:port must say", 'so advertise="host:port" must say'),
-        ("--join 10.0.0.1:8848 is this node", 'join="10.0.0.1:8848" is this node'),
-        ("start it with --join n1:8848. To find", 'start it with join="n1:8848". To find'),
-        ("--ldap-ca-file /etc/ca.pem: no such file", 'ldap_ca_file="/etc/ca.pem": no such file'),
-        ("give --cluster or --join. Then start", "give cluster= or join=. Then start"),
-        ("see `--site`, or give it `--data /d --replace`", "see `site=`, or give it `--data /d --replace`"),
-        ("run `nacos-core serve --port 1`", "run `nacos-core serve --port 1`"),
-    ],
-)
-def test_value_of_an_option_becomes_that_of_its_argument(text, reworded):
-    with pytest.raises(nacos_core.StartError) as caught, naming_arguments():
-        raise nacos_core.StartError(text)
-    assert str(caught.value) == reworded
 
 
 def test_error_of_a_cluster_names_its_argument():

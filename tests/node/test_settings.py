@@ -232,7 +232,7 @@ def test_loopback_address_needs_no_authentication(address: str) -> None:
 
 @pytest.mark.parametrize("address", ["0.0.0.0", "::", "10.0.0.1", "128.0.0.1"])
 def test_other_address_needs_authentication_or_insecure(address: str) -> None:
-    with pytest.raises(SettingsError, match="--insecure"):
+    with pytest.raises(SettingsError, match="insecure=True"):
         check(Settings(), ["127.0.0.1", address])
     check(Settings(auth=True), [address])
     check(Settings(insecure=True), [address])
@@ -242,9 +242,9 @@ def test_other_address_needs_authentication_or_insecure(address: str) -> None:
     ("settings", "problem"),
     [
         (Settings(cluster="127.0.0.1:8848", join="127.0.0.1:8858"), "give one of them"),
-        (Settings(join="127.0.0.1:8848"), "127.0.0.1:8848 is this node itself"),
+        (Settings(join="127.0.0.1:8848"), 'join="127.0.0.1:8848" is this node itself'),
         (Settings(port=8858, advertise="127.0.0.1:8848@7000", join="127.0.0.1:8848"), "is this node itself"),
-        (Settings(port=0, join="127.0.0.1:8848"), "--port 0"),
+        (Settings(port=0, join="127.0.0.1:8848"), "port=0"),
         (Settings(port=None, join="127.0.0.1:8848"), "advertise"),
     ],
 )

@@ -1,6 +1,7 @@
-/** Plain sentences for refusals. The codes of reasons come from `with_reason` of the node. */
+/** Plain sentences for refusals. The codes of reasons are those of the diagnostics of the node. */
 
 import { type Text, translate } from "../texts";
+import type { Diagnostic } from "./diagnostics";
 
 const REASONS: Record<string, Text> = {
   "against-schema": ["{name} does not conform to its schema: {why}", "{name} 不符合其 Schema：{why}"],
@@ -73,6 +74,11 @@ const OF_FIELD = /^(?:Param '([\w/]+)' is illegal|Required parameter '(\w+)'.* n
 const EXISTS = 410;
 
 export type Reason = Readonly<Record<string, string | undefined>>;
+
+/** Return the code and the arguments of a diagnostic. */
+export function toReason({ code, arguments: given }: Diagnostic): Reason {
+  return { ...given, code };
+}
 
 /** What a parser has found follows the first colon of the message. It may quote a content, so it is no argument. */
 export function decodeReason(coded: string, message: string): Reason {

@@ -1,7 +1,8 @@
 /** A write is a value. `WriteDialog` shows the node's forecast of it, and then sends that same value. */
 
 import { ApiError, type Data, encode, type Form, type Json, type PathsWith, type Query, transmit } from "./client";
-import { checked, fields, isFlag, isText, listOf, mapOf, oneOf, optional } from "./shapes";
+import { isDiagnostic } from "./diagnostics";
+import { checked, fields, isFlag, isText, listOf, oneOf } from "./shapes";
 import { t } from "./texts";
 
 export interface Write<Result = unknown> {
@@ -41,13 +42,12 @@ export type Meeting = Pick<OfApply["meetings"][number], "id" | "item" | "effect"
 
 const isEffect = (value: unknown): value is Meeting["effect"] => isText(value);
 export const isMeeting = fields({ id: isText, item: isText, effect: isEffect, isRollout: isFlag, text: isText });
-const isObjection = fields({ code: isText, text: isText, item: optional(isText), arguments: optional(mapOf(isText)) });
 const isItem = fields({ namespaceId: isText, groupName: isText, dataId: isText, grayName: isText, effect: oneOf(["creates", "changes", "removes"] as const) });
 const isPicture = fields({
   seen: isText,
   items: listOf(isItem),
   meetings: listOf(isMeeting),
-  objections: listOf(isObjection),
+  objections: listOf(isDiagnostic),
   warnings: listOf(isText),
 });
 

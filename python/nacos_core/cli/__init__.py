@@ -80,6 +80,7 @@ def _start(companion: Companion | None, flags: dict[str, object]) -> int:
         print(f"nacos-core {__version__}")
         return 0
     from nacos_core import limits, settings
+    from nacos_core.common.wording import HTTP
     from nacos_core.system.memory import return_large_buffers
 
     log_format = "text"
@@ -92,7 +93,7 @@ def _start(companion: Companion | None, flags: dict[str, object]) -> int:
         sys.setswitchinterval(limits.SWITCH_SECONDS)
         return _run(chosen, companion)
     except (NacosCoreError, OSError) as error:
-        _report_failure(str(error), log_format)
+        _report_failure(HTTP.render(error), log_format)
         return 2 if isinstance(error, SettingsError) else 1
 
 

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 from nacos_core.cli.shared.commands import command, flag
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import connected, namespace_option
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -29,5 +30,5 @@ def main(out: Printer, client: BlockingClient, security: bool) -> int:
     out.result([{"server": server, "findings": findings} for server, findings in found.items()])
     for server, findings in found.items():
         out.text(server, *(f"  {each.outcome:<8} {each.check:<6} {each.text}" for each in findings))
-    out.hint("This checks the way to the server. `nacos-core status` checks services and configurations.")
+    out.hint(t"This checks the way to the server. {action('status')} checks services and configurations.")
     return REFUSED if any(each.outcome == "problem" for findings in found.values() for each in findings) else DONE

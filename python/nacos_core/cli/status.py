@@ -10,6 +10,7 @@ from nacos_core.cli.shared.remote import connected, namespace_option
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.common.addresses import join_address
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -48,7 +49,7 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
             out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, services))
     _print_unchecked(out, found.unchecked_instances)
     if found.rejections:
-        out.heading("Rejected configurations: `nacos-core config delivery` says why", "red")
+        out.heading(t"Rejected configurations: {action('config delivery')} says why", "red")
         rows = [
             (_name(it.group, it.data_id), it.namespace, count_of(it.rejected_count, "client"))
             for it in found.rejections

@@ -8,9 +8,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.client.servers import parse_servers
-from nacos_core.client.spelling import option
 from nacos_core.common.names import namespace_of
 from nacos_core.common.suggestions import guess_of
+from nacos_core.common.wording import Parameter, action
 from nacos_core.errors import SettingsError
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.platforms import PLATFORM
@@ -52,8 +52,8 @@ def check_namespace(context: Context) -> None:
     other = os.environ.get("NACOS_CORE_NAMESPACE")
     if context.namespace and other and namespace_of(other) != namespace_of(context.namespace):
         raise SettingsError(
-            f"the context {context.name} is for the namespace {context.namespace}, but NACOS_CORE_NAMESPACE names "
-            f"{other}: unset it, or choose with {option('--namespace', 'the argument namespace')}"
+            t"the context {context.name} is for the namespace {context.namespace}, but NACOS_CORE_NAMESPACE names "
+            t"{other}: unset it, or choose with {Parameter('namespace')}"
         )
 
 
@@ -86,10 +86,10 @@ def load(name: str) -> Context:
             raise SettingsError(f"other users have access to the context {name}: run `chmod 600 {file}`")
         return msgspec.structs.replace(msgspec.json.decode(file.read_bytes(), type=Context), name=name)
     except FileNotFoundError:
-        remedy = guess_of(name, list_names()) or f": `nacos-core login URL --context {name}` creates it"
-        raise SettingsError(f"there is no context {name}{remedy}") from None
+        remedy = guess_of(name, list_names()) or t": {action('login', rest='URL', context=name)} creates it"
+        raise SettingsError(t"there is no context {name}{remedy}") from None
     except (OSError, ValueError) as error:
-        raise SettingsError(f"cannot read {file} ({error}): `nacos-core context remove {name}` removes it") from None
+        raise SettingsError(t"cannot read {file} ({error}): {action('context remove', name)} removes it") from None
 
 
 def save(context: Context) -> None:

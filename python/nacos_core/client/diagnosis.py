@@ -1,6 +1,5 @@
 """Checks from the client's side why Nacos clients cannot use a server. They contact only this server."""
 
-import shlex
 import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -35,8 +34,9 @@ from nacos_core.client.remedies import (
 )
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.session import GrpcResponse
-from nacos_core.client.spelling import option
 from nacos_core.client.tls import Tls
+from nacos_core.client.troubles import Trouble
+from nacos_core.common.wording import PYTHON, Parameter, Reader, action
 
 Outcome: TypeAlias = Literal["ok", "note", "problem"]
 
@@ -64,12 +64,8 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     text: str
 
 
-class _Trouble(msgspec.Struct):
-    text: str
-
-
 class _Troubles(msgspec.Struct):
-    data: list[_Trouble]
+    data: list[Trouble]
 
 
 class _Writer(msgspec.Struct):
@@ -96,6 +92,7 @@ async def diagnose(
     login: Login | None = None,
     tls: Tls | None = None,
     timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
+    reader: Reader = PYTHON,
 ) -> list[Finding]:
     """Run all checks whose requirements are met.
 
@@ -113,19 +110,24 @@ async def diagnose(
     if located.url != server.url:
         findings.append(_note("HTTP", f"the API is at {located}: name that address for other clients"))
     server = located
-    http = await _check_http(server, tls, timeout_seconds)
+    http = await _check_http(server, tls, timeout_seconds, reader)
     findings += http.findings
     if http.fails_on_all_ports:
         return findings
     if http.state is not None:
-        findings += await _check_nacos(server, http, login, tls, timeout_seconds)
+        findings += await _check_nacos(server, http, login, tls, timeout_seconds, reader)
         if obstacle := await _explain_no_grpc(server, http.state, tls, timeout_seconds):
             return [*findings, obstacle]
     return findings + await _check_grpc_ports(server, grpc_ports, tls, timeout_seconds)
 
 
 async def _check_nacos(
-    server: ServerAddress, http: _HttpResult, login: Login | None, tls: Tls | None, timeout_seconds: float
+    server: ServerAddress,
+    http: _HttpResult,
+    login: Login | None,
+    tls: Tls | None,
+    timeout_seconds: float,
+    reader: Reader,
 ) -> list[Finding]:
     """Check the upgrade, the login and the room of a server that has answered with its state."""
     findings = []
@@ -133,7 +135,7 @@ async def _check_nacos(
         findings.append(_note("upgrade", str(unfinished)))
     token = None
     if http.is_login_required or not (login and login.origin):
-        token = await _check_login(server, login, http, findings)
+        token = await _check_login(server, login, http, findings, reader)
     return findings + await _describe_room(server, tls, token, timeout_seconds)
 
 
@@ -197,7 +199,7 @@ class _HttpResult(NamedTuple):
     has_logins: bool = False
 
 
-async def _check_http(server: ServerAddress, tls: Tls | None, timeout_seconds: float) -> _HttpResult:
+async def _check_http(server: ServerAddress, tls: Tls | None, timeout_seconds: float, reader: Reader) -> _HttpResult:
     """Check the HTTP port, health and clock."""
     port, findings = server.http_port, list[Finding]()
     async with HttpClient(tls, timeout_seconds) as http:
@@ -221,10 +223,10 @@ async def _check_http(server: ServerAddress, tls: Tls | None, timeout_seconds: f
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
             is_unknown = not error.was_sent and is_unknown_name(first_reason(error))
             return _HttpResult(findings, fails_on_all_ports=is_unknown)
-    if ready.status == 500 and ready.text not in troubles:
+    if ready.status == 500 and all(ready.text != each.text for each in troubles):
         reason = ready.text.strip().rstrip(".")[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
-    findings += [_problem("health", each) for each in troubles]
+    findings += [_problem("health", each.render(reader)) for each in troubles]
     return _HttpResult(findings, state, is_login_required=is_login_required, has_logins=checks_passwords)
 
 
@@ -235,11 +237,11 @@ async def _is_console_port(server: ServerAddress, tls: Tls | None, timeout_secon
     return False
 
 
-async def _read_troubles(http: HttpClient, server: ServerAddress) -> list[str]:
+async def _read_troubles(http: HttpClient, server: ServerAddress) -> list[Trouble]:
     """Return the troubles that the server names. Nacos has none."""
     with suppress(msgspec.MsgspecError):
         response = await http.get(server, _TROUBLES_PATH)
-        return [each.text for each in msgspec.json.decode(response.body, type=_Troubles).data]
+        return msgspec.json.decode(response.body, type=_Troubles).data
     return []
 
 
@@ -318,24 +320,24 @@ def _check_clock(date: str | None, sent_at: datetime, received_at: datetime) -> 
 
 
 async def _check_login(
-    server: ServerAddress, login: Login | None, http: _HttpResult, findings: list[Finding]
+    server: ServerAddress, login: Login | None, http: _HttpResult, findings: list[Finding], reader: Reader
 ) -> str | None:
     """Return the token if the user can log in."""
     if login is None:
         if http.is_login_required:
-            user = option("this command --username", "this client `username`")
-            text = f"clients must log in: give them a user, and {user} to check its password"
+            user = reader.render(Parameter("username"))
+            text = f"clients must log in: give them a user, and give {user} here to check its password"
             findings.append(_note("login", text))
         return None
     user = login.username
     if isinstance(login, SavedLogin):
-        password = option("--password", "`password`")
+        password = reader.render(Parameter("password"))
         findings.append(_note("login", f"a context has no password to check: give {password} for that of {user}"))
         return await login.token(server)
     try:
         token = (await login.fetch(server)).access_token
     except AccessDenied:
-        remedy = f"an administrator sets a new password with `nacos-core user password {shlex.quote(user)}`"
+        remedy = f"an administrator sets a new password with {reader.mention(action('user password', user))}"
         findings.append(_problem("login", f"user name or password of {user} is wrong: {remedy}"))
     except Unreachable as error:
         if http.is_login_required:

@@ -1,12 +1,15 @@
 """Errors of the client. Those that a node raises too, and their bases, are in ``nacos_core.errors``."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic, reword
 from nacos_core.common.objections import OBJECTED, Objection, explain_objections
-from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown
+from nacos_core.common.wording import PYTHON, Message
+from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown, for_python
 from nacos_core.errors import ClientError as ClientError
 from nacos_core.errors import ServerRefused as ServerRefused
 
@@ -63,9 +66,11 @@ class Unchanged(NothingChanges, ServerRefused):
 class Objected(ServerRefused):
     """A write looks like a mistake, so nothing was written. ``force`` confirms its ``objections``."""
 
-    def __init__(self, objections: Sequence[Objection]) -> None:
-        super().__init__(explain_objections(objections), OBJECTED)
-        self.objections = tuple(objections)
+    def __init__(self, objections: Sequence[Objection], confirmed: Collection[str] = ()) -> None:
+        super().__init__(explain_objections(objections, confirmed), OBJECTED)
+        self.objections = tuple(reword(each, PYTHON) for each in objections)
+        self.codes = sorted({*confirmed, *(each.code for each in objections)})
+        """The ``force`` that a repeated write needs: these codes, and those of its confirmed objections."""
 
 
 class ChangeFailed(ClientError):
@@ -79,7 +84,7 @@ class NeedsPerson(ClientError):
 class PlanRefused(ClientError):
     """Nothing was applied, because ``plan`` has errors or was not confirmed."""
 
-    def __init__(self, message: str, plan: Plan) -> None:
+    def __init__(self, message: Message, plan: Plan) -> None:
         super().__init__(message)
         self.plan = plan
 
@@ -104,17 +109,25 @@ class LockLost(ClientError):
     """A lock has ended or was in doubt before the end of its block, so another holder may have had it meanwhile."""
 
 
+def read_message(text: str, answer: object) -> Message:
+    """Return the message of a refusal: the diagnostic in its answer, or else its text."""
+    found = answer.get("diagnostic") if isinstance(answer, dict) else None
+    with suppress(msgspec.ValidationError):  # a later release may name things that this one does not know
+        return text if found is None else msgspec.convert(found, Diagnostic)
+    return text
+
+
 def refine(refusal: ServerRefused, kind: str | None) -> NacosCoreError:
     """Return the error of the ``wire_kind`` that a server has named; without one, the refusal itself."""
     if isinstance(refusal.data, dict) and "objections" in refusal.data:
         return Objected(msgspec.convert(refusal.data["objections"], list[Objection]))
     match kind:
         case OutcomeUnknown.wire_kind:
-            return OutcomeUnknown(str(refusal))
+            return for_python(OutcomeUnknown(refusal))
         case CasMismatch.wire_kind:
-            return CasMismatch(str(refusal), refusal.code)
+            return CasMismatch(refusal, refusal.code)
         case Unchanged.wire_kind:
-            return Unchanged(str(refusal), refusal.code)
+            return Unchanged(refusal, refusal.code)
         case _:
             return refusal
 

@@ -11,6 +11,7 @@ from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core.client.contexts import Context
@@ -147,7 +148,7 @@ class SavedLogin(Login):
     def __init__(self, context: Context) -> None:
         super().__init__(context.username, "")
         self._token = context.token
-        self.remedy = f"`nacos-core login --context {context.name}` logs in again"
+        self.remedy = t"{action('login', context=context.name)} logs in again"
 
     async def headers(self, server: ServerAddress) -> dict[str, str]:
         """Return the token in the forms of all versions."""
@@ -178,6 +179,6 @@ def _read(server: ServerAddress, response: Response) -> _LoggedIn:
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:
     """Return the error for a request that a server has denied."""
     if isinstance(login, SavedLogin) and any(each in str(denied) for each in (*OLD_TOKEN, "user not found")):
-        return AccessDenied(f"{denied} ({login.remedy})", denied.code)
+        return AccessDenied(t"{denied} ({login.remedy})", denied.code)
     denied.is_anonymous = login is None
     return denied if login is None else login.failures.get(server, denied)

@@ -27,6 +27,7 @@ from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import Tls, tls_for
 from nacos_core.common.names import namespace_of
+from nacos_core.common.wording import action
 from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
@@ -270,7 +271,7 @@ def _load_context(wanted: str | bool, servers: str | None, *, is_inherited: bool
     """
     if wanted:
         if not (name := contexts.find_chosen() if wanted is True else wanted):
-            raise SettingsError("there is no current context: run `nacos-core login` or `nacos-core context use`")
+            raise SettingsError(t"there is no current context: run {action('login')} or {action('context use')}")
         found = contexts.load(name)
         if servers is None or found.owns(servers):
             return found

@@ -14,7 +14,15 @@ from anyio.abc import ByteStream, TaskGroup, TaskStatus
 
 from nacos_core import __version__, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
-from nacos_core.client.errors import AccessDenied, ClientClosed, ClientError, ServerRefused, Unreachable, refine
+from nacos_core.client.errors import (
+    AccessDenied,
+    ClientClosed,
+    ClientError,
+    ServerRefused,
+    Unreachable,
+    read_message,
+    refine,
+)
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
@@ -23,6 +31,7 @@ from nacos_core.client.tls import Tls
 from nacos_core.common.back_off import lengthen
 from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
+from nacos_core.common.wording import PYTHON, Reader
 from nacos_core.errors import MemberWasPaused, OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -126,7 +135,9 @@ class Session:
         on_push: PushHandler,
         on_move: MoveGuard,
         labels: Mapping[str, str] | None = None,
+        reader: Reader = PYTHON,
     ) -> None:
+        self._reader = reader
         self._remote: Remote | None = None
         self._is_closed = False
         self._loop = anyio.lowlevel.current_token()
@@ -246,6 +257,7 @@ class Session:
                 tls=self._tls,
                 headers=_ASKS_FOR_KINDS,
                 answer_seconds=self._answer_seconds,
+                reader=self._reader,
             )
             self._remote = Remote(admin, self._namespace)
         return self._remote
@@ -348,7 +360,7 @@ class Session:
                 raise _TokenRefused
             raise explain_denial(AccessDenied(message, status.error_code), self._login, current.server)
         data = msgspec.json.decode(body).get("data")
-        refusal = ServerRefused(message, status.error_code or status.result_code, data)
+        refusal = ServerRefused(read_message(message, data), status.error_code or status.result_code, data)
         raise refine(refusal, data.get("kind") if isinstance(data, dict) else None)
 
     async def _usable_connection(self) -> Connected:

@@ -3,14 +3,17 @@
 This is not among the results, because every client imports it with its errors.
 """
 
-from typing import Any, Literal, Self
+from typing import Any, Final, Literal, Self
 
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.common.wording import HTTP, Message, Parts, Reader, to_parts
+from nacos_core.common.wording import HTTP, Message, Parts, Reader, keep_data, to_parts
 
 type Severity = Literal["note", "warning", "objection", "error"]
+
+OLD_DATA: Final = "old-data"
+"""The code of the warning that no leader has confirmed an answer. It decides the exit code of some commands."""
 
 
 class Diagnostic(msgspec.Struct, frozen=True, rename="camel"):
@@ -44,8 +47,8 @@ class Diagnostic(msgspec.Struct, frozen=True, rename="camel"):
         **fields: Any,
     ) -> Self:
         """Build one from messages, which may name parameters and actions. ``fields`` are its further fields."""
-        fields |= {"text": HTTP.render(text), "text_parts": _keep_data(text)}
-        fields |= {"remedy": HTTP.render(remedy), "remedy_parts": _keep_data(remedy)}
+        fields |= {"text": HTTP.render(text), "text_parts": keep_data(text)}
+        fields |= {"remedy": HTTP.render(remedy), "remedy_parts": keep_data(remedy)}
         return cls(code=code, item=item, arguments=arguments or {}, **fields)
 
     @property
@@ -62,11 +65,6 @@ def reword[Kind: Diagnostic](diagnostic: Kind, reader: Reader) -> Kind:
     """Return a copy whose text and remedy are spelled for this reader."""
     text, remedy = diagnostic.text_parts or diagnostic.text, diagnostic.remedy_parts or diagnostic.remedy
     return replace(diagnostic, text=reader.render(text), remedy=reader.render(remedy))
-
-
-def _keep_data(message: Message) -> Parts:
-    parts = to_parts(message)
-    return () if all(isinstance(each, str) for each in parts) else parts
 
 
 def to_diagnostic(message: Message, severity: Severity = "warning") -> Diagnostic:

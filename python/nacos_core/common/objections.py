@@ -4,9 +4,10 @@ This is not among the results, because every client imports it with its errors.
 """
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import Final, Literal
+from typing import Final, Literal, get_args
 
 from nacos_core.common.diagnostics import Diagnostic, Severity, refusal
+from nacos_core.common.suggestions import guess_of
 from nacos_core.common.wording import Message, Parameter, join
 
 type ObjectionCode = Literal[
@@ -32,6 +33,12 @@ type ObjectionCode = Literal[
     "other-namespace",
     "has-listeners",
 ]
+_FORMER_CODES: Final = (
+    *("unchecked", "loses-keys", "file-name", "stray-file", "other-namespace", "doubtful-secret", "copies-secret"),
+    *("stays-text", "loses-digits", "unlike-before", "other-spelling", "filled-in", "revives-change", "overtaken"),
+    *("has-listeners", "has-clients", "last-serving", "is-registered", "loses-attributes"),
+)
+"""A node of 0.8.0 still objects with these."""
 type Typed = Literal["text", "path"]
 """A content that a person has typed as an argument. ``path``: a file of that person has this name."""
 
@@ -53,10 +60,23 @@ def is_confirmed(code: str, confirmed: Collection[str]) -> bool:
     return code in confirmed or ALL in confirmed
 
 
+def explain_unknown_code(codes: Iterable[object]) -> str:
+    """Return why one of these is no code of an objection; empty if all are. A misspelt one would confirm nothing."""
+    known = get_args(ObjectionCode.__value__)
+    for each in codes:
+        if each not in (*known, *_FORMER_CODES):
+            return f"{each!r} is no code of an objection{guess_of(str(each), known)}"
+    return ""
+
+
 def list_lines(objections: Sequence[Objection]) -> list[Message]:
-    """Return a line for each of the first objections, and the number of the others."""
-    lines, rest_count = list[Message](objections[:_NAMED_COUNT_MAX]), len(objections) - _NAMED_COUNT_MAX
-    return [*lines, f"there are {rest_count} more objections"] if rest_count > 0 else lines
+    """Return a line for each of the first objections, and the number of the others. No code is left out."""
+    shown = list(objections[:_NAMED_COUNT_MAX])
+    for each in objections[_NAMED_COUNT_MAX:]:
+        if all(each.code != other.code for other in shown):
+            shown.append(each)
+    rest_count = len(objections) - len(shown)
+    return [*shown, f"there are {rest_count} more objections"] if rest_count else [*shown]
 
 
 def name_confirmation(codes: Iterable[str]) -> Parameter:

@@ -13,7 +13,7 @@ of the commands is in ``cli/shared/target.py``, and that of the console in ``con
 
 import json
 import shlex
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from string.templatelib import Interpolation, Template, convert
 from typing import Final, Protocol
 
@@ -78,6 +78,12 @@ def to_parts(message: Message) -> Parts:
     return tuple(parts)
 
 
+def keep_data(message: Message) -> Parts:
+    """Return the parts of a message that is stored beside its text; none if the text says it all."""
+    parts = to_parts(message)
+    return () if all(isinstance(each, str) for each in parts) else parts
+
+
 def _walk(message: object) -> Iterator[Part]:
     if isinstance(message, str | Parameter | Action):
         yield message
@@ -100,7 +106,7 @@ def join(separator: Part, messages: Iterable[Message]) -> Parts:
     return to_parts(tuple(part for each in messages for part in (separator, *to_parts(each)))[1:])
 
 
-def spell_option(parameter: Parameter) -> str:
+def spell_option(parameter: Parameter, quote: Callable[[str], str] = shlex.quote) -> str:
     """Return a parameter as the user of a command types it."""
     flag, value = parameter.name.replace("_", "-"), parameter.value
     if parameter.option:
@@ -109,13 +115,16 @@ def spell_option(parameter: Parameter) -> str:
         return f"--no-{flag}"
     if isinstance(value, tuple):
         return f"--{flag}={','.join(value)}"
-    return f"--{flag}" if value in (msgspec.UNSET, None) or value is True else f"--{flag} {shlex.quote(str(value))}"
+    return f"--{flag}" if value in (msgspec.UNSET, None) or value is True else f"--{flag} {quote(str(value))}"
 
 
-def spell_command(action: Action) -> str:
+def spell_command(action: Action, quote: Callable[[str], str] = shlex.quote) -> str:
     """Return an action as a line for the shell."""
-    words = action.command, *map(shlex.quote, action.arguments), action.rest, *map(spell_option, action.parameters)
-    return " ".join(filter(None, ("nacos-core", *words)))
+    arguments = [*map(quote, action.arguments), action.rest]
+    options = [spell_option(each, quote) for each in action.parameters]
+    looks_like_option = any(each.startswith("-") for each in action.arguments)
+    words = (*options, "--", *arguments) if looks_like_option else (*arguments, *options)
+    return " ".join(filter(None, ("nacos-core", action.command, *words)))
 
 
 class Reader:

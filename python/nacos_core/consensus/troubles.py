@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.common.wording import action
 from nacos_core.system.troubles import Trouble
 
 OLD_FOLDER: Final = Trouble(
@@ -19,11 +20,13 @@ OTHER_HISTORY: Final = Trouble(
 DISK_HANGS: Final = Trouble(
     "disk_hangs", "the disk has not finished a write for 5 s, so this node cannot store changes: check the disk"
 )
-OUTDATED: Final = Trouble(
+OUTDATED: Final = Trouble.of(
     "awaiting_promotion",
-    "a site was promoted by force, so this member takes no writes until it has the data of that site. If that site "
-    "takes writes, repair the link. If no site does, the promotion was interrupted and does not go on by itself: run "
-    "`nacos-core cluster promote SITE --force` again, for the site that shall lead",
+    (
+        t"a site was promoted by force, so this member takes no writes until it has the data of that site. If that "
+        t"site takes writes, repair the link. If no site does, the promotion was interrupted and does not go on by "
+        t"itself: run {action('cluster promote', rest='SITE', force=True)} again, for the site that shall lead"
+    ),
 )
 REPLACED_KIND: Final = "cluster_replaced"
 SECRET_KIND: Final = "secret_differs"

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from nacos_core.cli import Companion
 from nacos_core.cli.catalog import TOOLS
+from nacos_core.common.wording import HTTP
 from nacos_core.container.volume import check_data_folder, check_replaces_database, find_data_of_nacos
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.logs import JsonLine
@@ -26,10 +27,10 @@ def main(arguments: list[str]) -> int:
     try:
         companion = _prepare(arguments)
     except SettingsError as error:
-        say(str(error))
+        say(HTTP.render(error))
         return 2
     except (NacosCoreError, OSError) as error:
-        say(str(error))
+        say(HTTP.render(error))
         return 1
     return cli.main(arguments, companion)
 

@@ -9,6 +9,7 @@ from contextlib import closing
 from typing import Final
 
 from nacos_core.cli.shared.own_node import OwnNode, load_saved
+from nacos_core.common.wording import HTTP
 from nacos_core.container.variables import find_port, read_own
 from nacos_core.errors import SettingsError
 
@@ -23,7 +24,7 @@ def main() -> int:
             read_own(os.environ, ()) | {"PORT": find_port(os.environ)}
         )
     except SettingsError as error:
-        print(error)
+        print(HTTP.render(error))
         return 1
     try:
         if node.tls_client_ca:  # this program has no certificate, so only check the port

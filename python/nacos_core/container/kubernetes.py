@@ -22,6 +22,7 @@ import trio
 from nacos_core.cli.backup.in_place import describe_old, write_folder
 from nacos_core.common.back_off import lengthen
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.wording import HTTP
 from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.container.members import is_standby
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -200,7 +201,7 @@ def _set_aside(data: Path) -> str:
         with write_folder(data, is_replacing=True) as folders:
             pass
     except NacosCoreError as error:
-        raise OSError(str(error)) from None
+        raise OSError(HTTP.render(error)) from None
     return describe_old(data, folders.old)
 
 

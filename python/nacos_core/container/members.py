@@ -231,7 +231,7 @@ def _parse(text: str, port: str, source: str) -> Member:
     try:
         return parse_member(address if ":" in address.rpartition("]")[2] else f"{address}:{port}")
     except SettingsError as error:
-        raise SettingsError(f"{source}: {error}") from None
+        raise SettingsError(t"{source}: {error}") from None
 
 
 def _derive_secret(sources: Sources, *, has_authentication: bool) -> str:

@@ -1,6 +1,7 @@
 """The first start of a node, and whether the identity in a data folder fits its log."""
 
 from nacos_core._core import Log
+from nacos_core.common.wording import Parameter, action
 from nacos_core.consensus.membership.settings import ClusterSettings, check_common_password
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import bootstrap
@@ -63,11 +64,15 @@ def check_site(identity: Identity, cluster: ClusterSettings, configuration: Conf
     """Raise StartError if the settings would move a member into another site. Its log decides the site."""
     if configuration is None or not cluster.site or configuration.find(identity.node_id) is None:
         return
-    remedy = "To move it, run `nacos-core cluster remove`, and start it with an empty data folder"
+    remedy = t"To move it, run {action('cluster remove')}, and start it with an empty data folder"
     if (known := configuration.site_of(identity.node_id)) not in ("", cluster.site):
-        raise StartError(f"this member is in the site {known}, not in {cluster.site!r}: correct --site. {remedy}")
+        raise StartError(
+            t"this member is in the site {known}, not in {cluster.site!r}: correct {Parameter('site')}. {remedy}"
+        )
     if not known and cluster.is_standby and len(configuration.members) > 1:
-        raise StartError(f"this node is a member with a vote, and --standby is for new members. {remedy}")
+        raise StartError(
+            t"this node is a member with a vote, and {Parameter('standby', True)} is for new members. {remedy}"
+        )
 
 
 def check_incarnation(storage: Storage, identity: Identity, replica: Replica) -> None:

@@ -9,13 +9,12 @@ from typing import Any, Final, Unpack
 import trio
 
 from nacos_core.errors import SettingsError
-from nacos_core.node.arguments import naming_arguments
 from nacos_core.node.background import Background
 from nacos_core.node.blocking import BlockingCluster as BlockingCluster
 from nacos_core.node.blocking import BlockingNode as BlockingNode
 from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
 from nacos_core.node.node import Node
-from nacos_core.node.running import embed_node
+from nacos_core.node.running import embed_node, explaining_second_start
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.start_watch import StartWatch
 from nacos_core.settings import Auth, Settings, from_arguments
@@ -137,7 +136,7 @@ def open_cluster(
         with open_temporary_folder("nacos-core-cluster-") as folder:
             members = [_choose(each, data=Path(folder, str(number)), **shared) for number, each in enumerate(members)]
             async with run_cluster(members, lambda number: _EMBEDDED) as cluster:
-                with naming_arguments():
+                with explaining_second_start():
                     await cluster.start_all()
                 yield cluster
 

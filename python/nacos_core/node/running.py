@@ -1,15 +1,21 @@
 """Runs a node inside a block: its start, the healing of a damaged folder before it, and its stop."""
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, nullcontext
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import (
+    AbstractContextManager,
+    AsyncExitStack,
+    ExitStack,
+    asynccontextmanager,
+    contextmanager,
+    nullcontext,
+)
 from typing import Final
 
 import trio
 
-from nacos_core._core import LogCorrupt
-from nacos_core.errors import FolderDamaged
+from nacos_core._core import LogCorrupt, LogLocked
+from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.node import healing
-from nacos_core.node.arguments import naming_arguments
 from nacos_core.node.node import Node
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
@@ -23,6 +29,21 @@ type Watch = Callable[[Node], AbstractContextManager[object]]
 
 STOP_SECONDS: Final = 12.0
 """Limit for the orderly stop of an embedded node. Each of its steps has a limit too, and together they are shorter."""
+_SECOND_START: Final = (
+    "If a reloader or several workers run this program more than once, open the node only in their parent process: "
+    "docs/reference/embedding.md"
+)
+
+
+@contextmanager
+def explaining_second_start() -> Iterator[None]:
+    """Tell a program that embeds nodes the usual reason why their port or their folder is in use."""
+    try:
+        yield
+    except (StartError, LogLocked) as error:
+        if isinstance(error, LogLocked) or error.is_port_in_use:
+            error.args = (f"{error}. {_SECOND_START}",)
+        raise
 
 
 @asynccontextmanager
@@ -41,7 +62,7 @@ async def embed_node(settings: Settings, runtime: Runtime, watch: Watch) -> Asyn
     try:
         async with trio.open_nursery() as nursery:
             try:
-                with naming_arguments():
+                with explaining_second_start():
                     node = await nursery.start(run)
                 life.shield = True
                 yield node

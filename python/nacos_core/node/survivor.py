@@ -104,7 +104,7 @@ def read_survivor(folder: Path, keyring: Keyring | None = None) -> Survivor:
             check_keys(folder, Log.stored_keys(folder / LOG_FOLDER), keyring)
         log = Log.salvage(folder / LOG_FOLDER, keys=keyring.keys if keyring else None)
     except StartError as error:
-        raise SurvivorRefused(str(error)) from None
+        raise SurvivorRefused(error) from None
     except LogLocked:
         raise SurvivorRefused(f"a node is running with {folder}: stop it first") from None
     except LogError as error:

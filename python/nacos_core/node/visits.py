@@ -8,6 +8,7 @@ from inspect import signature
 from typing import Any, Concatenate
 
 from nacos_core.common.latest_value import LatestValue
+from nacos_core.errors import WordedError, for_python
 from nacos_core.node.background import Background, find_background
 from nacos_core.node.runtime import check_runs_on_trio
 
@@ -44,10 +45,14 @@ def awaited[Owner: "Visited", **Parameters, Result](
     @wraps(method)
     async def call(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
         _check_arguments(method, named)
-        if home := owner._find_other_loop():
-            return await home.run(method(owner, *arguments, **named))
-        check_runs_on_trio("this node")  # otherwise a write would fail only after it was proposed
-        return await method(owner, *arguments, **named)
+        try:
+            if home := owner._find_other_loop():
+                return await home.run(method(owner, *arguments, **named))
+            check_runs_on_trio("this node")  # otherwise a write would fail only after it was proposed
+            return await method(owner, *arguments, **named)
+        except WordedError as error:
+            for_python(error)
+            raise
 
     return call
 

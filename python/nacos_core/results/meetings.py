@@ -4,6 +4,7 @@ from typing import Literal
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
 
@@ -34,3 +35,5 @@ class Forecast(msgspec.Struct, frozen=True, rename="camel"):
     items: list[ForeseenItem] = []
     seen: str = ""
     """Stands for the present state of all that it concerns. Empty: a write cannot be bound to this forecast."""
+    diagnostics: list[Diagnostic] = []
+    """Its refusal, its objections, its meetings and its warnings."""

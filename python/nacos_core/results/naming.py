@@ -5,7 +5,9 @@ from typing import Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.addresses import join_address
+from nacos_core.common.diagnostics import Diagnostic, pair_warnings, to_diagnostic
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message
 from nacos_core.results.conversions import OptionalTime, Time
 
 Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
@@ -197,6 +199,16 @@ class DrainReport(msgspec.Struct, rename="camel"):
     """Members that did not answer."""
     services: list[Key] = []
     """Namespace, group and name of the services in which the address was drained."""
+    diagnostics: list[Diagnostic] = []
+    """The same as ``warnings``, as data."""
+
+    def __post_init__(self) -> None:
+        pair_warnings(self.warnings, self.diagnostics)
+
+    def warn(self, *messages: Message) -> None:
+        """Add warnings."""
+        self.diagnostics += map(to_diagnostic, messages)
+        pair_warnings(self.warnings, self.diagnostics)
 
 
 class TroubledService(msgspec.Struct, rename="camel"):

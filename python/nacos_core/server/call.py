@@ -9,9 +9,8 @@ import msgspec
 import trio
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import ERROR_HEADER, REASON_HEADER
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
-from nacos_core.common.reasons import read_reason
 from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.topics import Topic
 from nacos_core.errors import Denied, NacosCoreError
@@ -24,7 +23,7 @@ from nacos_core.server.context import Context
 from nacos_core.server.forecasts import NO_WRITE, is_forecast
 from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
-from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
+from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle, add_details
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
 from nacos_core.server.review_terms import Submitted
 from nacos_core.server.steps import Findings
@@ -104,14 +103,10 @@ class Call(msgspec.Struct, eq=False):
         if isinstance(error, Denied) and not is_forecast(self.request):
             self.context.note_refusal(self.request, str(error))
         if isinstance(error, PartlyWritten | Doubted):  # they have the same form in all versions
-            self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
-            return
-        reply = self.style.failure(error, self.request.path, self.context.wall_clock())
-        if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
-            reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
-        if ERROR_HEADER in self.request.headers and (reason := read_reason(error)):
-            reply = reply._replace(headers=(*reply.headers, (REASON_HEADER, reason)))
-        self._send(reply)
+            reply = Reply(error.status, JSON, failure((error.code[0], str(error)), error.data))
+        else:
+            reply = self.style.failure(error, self.request.path, self.context.wall_clock())
+        self._send(add_details(reply, error) if ERROR_HEADER in self.request.headers else reply)
 
     def when_done[T](
         self, show: Callable[[T], object], explain: Callable[[NacosCoreError], Exception] | None = None

@@ -7,8 +7,8 @@ passes the handler of the real write, and is a dry run there (``Writes.dry_run``
 from typing import Final
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import SEEN_HEADER
-from nacos_core.common.reasons import with_reason
 from nacos_core.errors import Coded, NacosCoreError
 from nacos_core.results.meetings import Forecast
 from nacos_core.server.responses import CONFLICT
@@ -27,8 +27,7 @@ class Outdated(NacosCoreError, Coded):
     code = CONFLICT
 
     def __init__(self, text: str, reason: str = "outdated") -> None:
-        super().__init__(text)
-        with_reason(self, reason)
+        super().__init__(refusal(reason, text))
 
 
 def is_forecast(request: HttpRequest | GrpcRequest | None) -> bool:

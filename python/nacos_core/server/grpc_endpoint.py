@@ -27,6 +27,7 @@ from nacos_core.errors import (
     OutcomeUnknown,
     OverQuota,
     ParameterRefused,
+    WordedError,
 )
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Result, Unapplied
@@ -95,10 +96,11 @@ class GrpcCall(msgspec.Struct, eq=False):
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"
-        data: object = error.data if isinstance(error, Doubted) else None
-        if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
-            data = {"kind": error.wire_kind}
-        fail(self.context, self.request, self.response_type, code, text, self.request_id, data)
+        data: dict[str, object] = {**error.data} if isinstance(error, Doubted) else {}
+        if ERROR_HEADER in self.request.headers and isinstance(error, WordedError):
+            details = {"kind": getattr(error, "wire_kind", ""), "diagnostic": error.diagnostic}
+            data |= {name: each for name, each in details.items() if each}
+        fail(self.context, self.request, self.response_type, code, text, self.request_id, data or None)
 
     def propose(
         self,

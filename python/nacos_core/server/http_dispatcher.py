@@ -12,8 +12,8 @@ from typing import Final
 from urllib.parse import unquote
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import CONFIRM_HEADER, ERROR_HEADER, REASON_HEADER
-from nacos_core.common.reasons import read_reason, with_reason
+from nacos_core.common.diagnostics import refusal
+from nacos_core.common.names import CONFIRM_HEADER, ERROR_HEADER
 from nacos_core.errors import Denied
 from nacos_core.results.meetings import Forecast
 from nacos_core.server import responses
@@ -26,7 +26,7 @@ from nacos_core.server.confirmation import run_confirmed
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import Operation, PathOperations, Route
 from nacos_core.server.forecasts import FORECAST_PATH, is_forecast, read_seen
-from nacos_core.server.response_styles import style_of
+from nacos_core.server.response_styles import add_details, style_of
 from nacos_core.server.responses import Reply
 from nacos_core.server.routes import Routes
 
@@ -58,8 +58,8 @@ class HttpDispatcher:
             self._route(request)
         except Denied as error:
             self._context.note_refusal(request, str(error))
-            reason = read_reason(error) if ERROR_HEADER in request.headers else ""
-            self._refuse(request, 403, str(error), *([(REASON_HEADER, reason)] if reason else []))
+            page = responses.error_page(403, str(error), request.path, self._context.wall_clock())
+            self._send(request, add_details(page, error) if ERROR_HEADER in request.headers else page)
         except Exception:
             _logger.exception("%s %s failed", request.method, request.path)
             self._refuse(request, 500, INTERNAL_ERROR)
@@ -75,12 +75,12 @@ class HttpDispatcher:
             operation.handle(context, request)
         elif request.method == "OPTIONS" and _is_open(routes, path):
             self._answer_options(request, path)
-        elif refusal := context.standing.refusal(request.method, path):
-            self._refuse(request, 503, refusal)
+        elif why := context.standing.refusal(request.method, path):
+            self._refuse(request, 503, why)
         elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
             self._admit(request, None if operation is None else operation.route)
         elif request.denied is not None:
-            raise with_reason(Denied(request.denied), "no-right")
+            raise Denied(refusal("no-right", request.denied))
         elif (
             operation is not None
             and operations is not None

@@ -5,14 +5,16 @@ warnings at the end. Clients of Nacos never ask, so their answers stay as they a
 """
 
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 from weakref import WeakValueDictionary
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import RECEIPT_HEADER
+from nacos_core.common.wording import Message
 from nacos_core.results.receipts import Receipt
 
 if TYPE_CHECKING:
@@ -44,21 +46,22 @@ class Draft:
         self.is_needless = False
         """Its handler has found nothing to write."""
 
-    def build(self, warnings: list[str]) -> Receipt:
+    def build(self, warnings: Sequence[Message]) -> Receipt:
         """Return the receipt."""
         id, state = "", "done" if self.changes else "unchanged"
         if len(self.changes) == 1:
             ((id, state),) = self.changes.items()
-        return Receipt(id, state, shorten(warnings), meetings=self.meetings)
+        return Receipt(id, state, meetings=self.meetings, diagnostics=shorten(warnings))
 
 
-def shorten(warnings: list[str]) -> list[str]:
+def shorten(warnings: Sequence[Message]) -> list[Diagnostic]:
     """Return the first warnings of an answer, and the number of the others."""
     rest_count = len(warnings[WARNINGS_COUNT_MAX:])
-    return [*warnings[:WARNINGS_COUNT_MAX], f"there are {rest_count} more warnings"] if rest_count else warnings
+    rest = [f"there are {rest_count} more warnings"] if rest_count else []
+    return [to_diagnostic(each) for each in (*warnings[:WARNINGS_COUNT_MAX], *rest)]
 
 
-type Warn = Callable[[Draft], Awaitable[list[str]]]
+type Warn = Callable[[Draft], Awaitable[Sequence[Message]]]
 
 
 class Receipts:
@@ -89,7 +92,7 @@ class Receipts:
             send(draft.build([f"{_UNCHECKED}: it is busy"]))
 
     async def _add_warnings(self, draft: Draft, send: Callable[[Receipt], None]) -> None:
-        warnings: list[str] = []
+        warnings: list[Message] = []
         try:
             for warn in self.warners:
                 warnings += await warn(draft)

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final
 from urllib.parse import parse_qsl
 
-import msgspec
-
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
 from nacos_core.common.meetings import Meeting
+from nacos_core.common.wording import Message, join
 from nacos_core.errors import Coded, ConfigRefused, NacosCoreError
 from nacos_core.replication.proposals import Unapplied
 
@@ -32,33 +32,38 @@ class Submitted(Unapplied):
     status: ClassVar[int] = 202
     code: ClassVar[int] = 20202
 
-    text: str
-    data: dict[str, Any]
+    note: Diagnostic
+    """Its sentence, with the warnings."""
+    details: dict[str, Any]
 
     @classmethod
-    def of(
-        cls,
-        id: int,
-        state: str,
-        change_id: str,
-        text: str,
-        warnings: Sequence[str] = (),
-        meetings: Sequence[Meeting] = (),
-    ) -> Submitted:
+    def of(cls, id: int, state: str, change_id: str, text: Message, meetings: Sequence[Meeting] = ()) -> Submitted:
         """Build the answer for the request with this number."""
         data: dict[str, Any] = {"id": id, "state": state, "changeId": change_id}
-        if warnings:
-            data["warnings"] = list(warnings)
-        if meetings:
-            data["meetings"] = msgspec.to_builtins(meetings)
-        return cls(text, data)
+        return cls(to_diagnostic(text, "note"), data | ({"meetings": meetings} if meetings else {}))
 
-    def with_warnings(self, warnings: Sequence[str]) -> Submitted:
-        """Add warnings to the text and the data, and return this answer."""
-        if warnings:
-            self.text += "".join(f" ({text})" for text in warnings)
-            self.data["warnings"] = [*warnings, *self.data.get("warnings", ())]
-        return self
+    @property
+    def text(self) -> str:
+        """The message of the answer."""
+        return self.note.text
+
+    @property
+    def data(self) -> dict[str, Any]:
+        """The data of the answer."""
+        return self.details | {"diagnostic": self.note}
+
+    @property
+    def warnings(self) -> list[Diagnostic]:
+        """Those that its data has."""
+        return list(self.details.get("diagnostics", ()))
+
+    def with_warnings(self, warnings: Sequence[Diagnostic]) -> Submitted:
+        """Return this answer with further warnings in its text and its data."""
+        if not warnings:
+            return self
+        note, every = join("", (self.note, *(t" ({each})" for each in warnings))), [*warnings, *self.warnings]
+        data = self.details | {"warnings": list(map(str, every)), "diagnostics": every}
+        return Submitted(to_diagnostic(note, "note"), data)
 
 
 def wants_review(request: HttpRequest | GrpcRequest) -> bool:

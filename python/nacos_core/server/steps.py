@@ -22,10 +22,12 @@ from typing import Any, ClassVar, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
+from nacos_core.common.diagnostics import to_diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import RECEIPT_HEADER
 from nacos_core.common.objections import ALL, Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.common.wording import HTTP, Message
 from nacos_core.errors import NacosCoreError
 from nacos_core.replication.commands import Command, Outcome
 from nacos_core.replication.proposals import Complete, Unapplied
@@ -112,6 +114,8 @@ class Findings(Unapplied):
 
     objections: list[Objection] = msgspec.field(default_factory=list)
     """At the end of the checks, only those that the sender has not confirmed."""
+    confirmed: frozenset[str] = frozenset()
+    """The codes of the others."""
     warnings: list[str] = msgspec.field(default_factory=list)
     meetings: list[Meeting] = msgspec.field(default_factory=list)
     is_unchanged: bool = False
@@ -132,12 +136,15 @@ class Findings(Unapplied):
         if self.refusal is not None:
             raise self.refusal
         if self.objections:
-            raise Doubted(self.objections)
+            raise Doubted(self.objections, self.confirmed)
 
-    def show(self, refusal: str = "") -> Forecast:
+    def show(self, refusal: Message = "") -> Forecast:
         """Return them as an answer."""
+        refusals = [to_diagnostic(refusal, "error")] if refusal else []
+        every = [*refusals, *self.objections, *self.meetings, *map(to_diagnostic, self.warnings)]
+        text = HTTP.render(refusal)
         return Forecast(
-            self.is_unchanged, self.meetings, refusal, self.objections, self.warnings, self.items, self.seen
+            self.is_unchanged, self.meetings, text, self.objections, self.warnings, self.items, self.seen, every
         )
 
 

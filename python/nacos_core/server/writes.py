@@ -295,6 +295,7 @@ class Writes:
         first = writes[0]
         findings = first.findings
         if first.is_dry_run or findings.submission is None:
+            findings.confirmed = first.confirmed.intersection(each.code for each in findings.objections)
             findings.objections = select_unconfirmed(findings.objections, first.confirmed)
             return findings
         saving = Write(findings.submission.saving, "client", first.request).begin(findings)

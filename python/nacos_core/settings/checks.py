@@ -1,8 +1,9 @@
 """The rules that involve several settings."""
 
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
+from nacos_core.common.wording import Parameter, join
 from nacos_core.errors import SettingsError
-from nacos_core.settings.table import Settings
+from nacos_core.settings.table import ADMIN_PASSWORD, Settings
 
 
 def check(settings: Settings, addresses: list[str]) -> None:
@@ -15,34 +16,37 @@ def check(settings: Settings, addresses: list[str]) -> None:
     exposed = [each for each in addresses if not is_loopback(each)]
     if exposed and settings.auth is not True and not settings.insecure:
         risk = (
-            f"applications need no login with --auth {settings.auth}: anyone who can reach it could read and change "
-            "all configurations and services"
+            t"applications need no login with {Parameter('auth', settings.auth)}: anyone who can reach it could read "
+            t"and change all configurations and services"
             if settings.auth
             else "authentication is off: anyone who can reach it could read and change everything"
         )
         raise SettingsError(
-            f"{exposed[0]} is not a loopback address and {risk}. Enable authentication with --auth on, or accept the "
-            "risk with --insecure."
+            t"{exposed[0]} is not a loopback address and {risk}. Enable authentication with "
+            t"{Parameter('auth', True, '--auth on')}, or accept the risk with {Parameter('insecure', True)}."
         )
     if (settings.tls_cert is None) != (settings.tls_key is None):
-        raise SettingsError("--tls-cert and --tls-key belong together: give both or none")
+        raise SettingsError(t"{Parameter('tls_cert')} and {Parameter('tls_key')} belong together: give both or none")
     if settings.tls_cert is None and settings.tls_client_ca is not None:
-        raise SettingsError("--tls-client-ca has no effect without --tls-cert and --tls-key")
+        raise SettingsError(
+            t"{Parameter('tls_client_ca')} has no effect without {Parameter('tls_cert')} and {Parameter('tls_key')}"
+        )
     _check_external(settings)
     _check_key_file(settings)
     if settings.admin_password and len(settings.admin_password) < settings.password_min_length:
         raise SettingsError(
-            f"NACOS_CORE_ADMIN_PASSWORD is shorter than --password-min-length {settings.password_min_length}"
+            t"{ADMIN_PASSWORD} is shorter than {Parameter('password_min_length', settings.password_min_length)}"
         )
     if settings.config_history_count > HISTORY_EVENTS_PER_KEY_MAX:
         raise SettingsError(
-            f"--config-history-count {settings.config_history_count} is above the limit of "
-            f"{HISTORY_EVENTS_PER_KEY_MAX} events per configuration"
+            t"{Parameter('config_history_count', settings.config_history_count)} is above the limit of "
+            t"{HISTORY_EVENTS_PER_KEY_MAX} events per configuration"
         )
     if settings.heartbeat_ms * 2 > settings.election_timeout_ms:
         raise SettingsError(
-            f"--heartbeat-ms {settings.heartbeat_ms} must be at most half of --election-timeout-ms "
-            f"{settings.election_timeout_ms}, so that one lost heartbeat does not start an election"
+            t"{Parameter('heartbeat_ms', settings.heartbeat_ms)} must be at most half of "
+            t"{Parameter('election_timeout_ms', settings.election_timeout_ms)}, so that one lost heartbeat does not "
+            t"start an election"
         )
 
 
@@ -52,8 +56,8 @@ def _check_key_file(settings: Settings) -> None:
     for folder in filter(None, (settings.data, settings.backup_folder)):
         if file is not None and file.resolve().is_relative_to(folder.resolve()):
             raise SettingsError(
-                f"the key file {file} is inside {folder}, so anybody with a copy of that folder could read the data: "
-                "move the file, and name its new place with --data-key-file"
+                t"the key file {file} is inside {folder}, so anybody with a copy of that folder could read the data: "
+                t"move the file, and name its new place with {Parameter('data_key_file')}"
             )
 
 
@@ -65,9 +69,9 @@ def _check_external(settings: Settings) -> None:
         "ldap_url": ("auth", "ldap_user_base", "ldap_group_base", "group_roles"),
     }
     for chosen, others in needed.items():
-        missing = [f"--{each.replace('_', '-')}" for each in others if not getattr(settings, each)]
+        missing = [Parameter(each) for each in others if not getattr(settings, each)]
         if getattr(settings, chosen) and missing:
-            raise SettingsError(f"--{chosen.replace('_', '-')} also needs {', '.join(missing)}")
+            raise SettingsError(t"{Parameter(chosen)} also needs {join(', ', missing)}")
 
 
 def is_loopback(ip: str) -> bool:

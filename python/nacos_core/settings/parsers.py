@@ -144,10 +144,7 @@ def _pairs(text: str, *, is_list_item: bool) -> list[str]:
         return [piece.replace("\\,", ",") for piece in pieces]
     if all(goes_on) and is_list_item:
         return [text]
-    raise ValueError(
-        "a comma seems to be part of a group's name: write it as \\, or give each pair as its own --group-roles or "
-        "list item"
-    )
+    raise ValueError("a comma seems to be part of a group's name: write it as \\, or give each pair on its own")
 
 
 def parse_context_path(value: object) -> str:

@@ -8,6 +8,7 @@ from typing import Final
 from nacos_core import limits
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
 from nacos_core.common.strictness import Strictness
+from nacos_core.common.wording import Parameter
 from nacos_core.settings import parsers
 from nacos_core.settings.declaration import Group, collect
 from nacos_core.settings.parsers import Auth, Number, OneOf, address
@@ -21,6 +22,9 @@ _BACKUPS: Final = Group("backups", "backup.md#back-up-on-schedule")
 _CONFIGS: Final = Group("configurations")
 _SERVICES: Final = Group("services")
 _SIGN_IN: Final = Group("sign-in with OpenID Connect or LDAP", "sign-in.md")
+
+ADMIN_PASSWORD: Final = Parameter("admin_password", option="NACOS_CORE_ADMIN_PASSWORD")
+"""It has no option, because other users can read a command line."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

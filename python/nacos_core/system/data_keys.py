@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from nacos_core.common.optional_core import require_core
 from nacos_core.common.text_files import NotText, decode
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import SettingsError, StartError
 from nacos_core.system.platforms import PLATFORM
 
@@ -127,7 +128,7 @@ def check_keys(folder: Path, stored: StoredKeys, keyring: Keyring | None) -> Non
     missing = ", ".join(sorted({key_id for _, key_id in stored if key_id is not None and key_id not in known}))
     if not missing:
         return
-    remedy = "give --data-key-file FILE with this key"
+    remedy = t"give {Parameter('data_key_file', option='--data-key-file FILE')} with this key"
     if keyring is not None:
-        remedy = f"{keyring.file} has only {', '.join(known)}. Give the right file, or add the key as a further line"
-    raise StartError(f"{folder} is encrypted with the key {missing}: {remedy}. The data is intact, nothing was changed")
+        remedy = t"{keyring.file} has only {', '.join(known)}. Give the right file, or add the key as a further line"
+    raise StartError(t"{folder} is encrypted with the key {missing}: {remedy}. The data is intact, nothing was changed")

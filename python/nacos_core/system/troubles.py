@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.common.wording import HTTP, Message, Parts, keep_data
+
 
 class Trouble(msgspec.Struct, frozen=True):
     """A fault that operators should know. ``/health``, ``doctor``, the console and the metrics show the same text."""
@@ -18,3 +20,19 @@ class Trouble(msgspec.Struct, frozen=True):
     """Address of the member that has reported it; empty for this node."""
     detailed_text: str = ""
     """The text with input of clients. The console and the commands show it if the node has no logins at all."""
+    text_parts: Parts = ()
+    """The text with its actions as data; empty if it names none."""
+
+    @classmethod
+    def of(cls, kind: str, message: Message, members: tuple[str, ...] = ()) -> Trouble:
+        """Build one whose message names actions, so that a command can suggest them with its target."""
+        return cls(kind, HTTP.render(message), members, text_parts=keep_data(message))
+
+    def reword(self, message: Message) -> Trouble:
+        """Return a copy with another message."""
+        return msgspec.structs.replace(self, text=HTTP.render(message), text_parts=keep_data(message))
+
+    @property
+    def parts(self) -> Parts:
+        """Its text as a message."""
+        return self.text_parts or (self.text,)

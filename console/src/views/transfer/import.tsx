@@ -2,7 +2,8 @@ import { useRef, useState } from "preact/hooks";
 import { namespace } from "../../address";
 import type { Data } from "../../api/client";
 import { currentVersion } from "../../api/configs";
-import { decodeReason, wordReason } from "../../api/reasons";
+import { isDiagnostic, say } from "../../api/diagnostics";
+import { toReason, wordReason } from "../../api/reasons";
 import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
@@ -144,7 +145,7 @@ export function Import({ onImported }: { onImported: () => void }) {
   );
 }
 
-const explain = ({ reason, codedReason }: Imported) => wordReason(decodeReason(codedReason, reason)) ?? reason;
+const explain = ({ reason, diagnostic }: Imported) => (isDiagnostic(diagnostic) ? (wordReason(toReason(diagnostic)) ?? say(diagnostic)) : reason);
 
 const ORDER = ["refused", "changed", "new", "equal"];
 

@@ -1,6 +1,5 @@
 """``nacos-core access``."""
 
-import shlex
 from collections.abc import Iterator
 from datetime import datetime
 from itertools import groupby
@@ -13,6 +12,7 @@ from nacos_core.cli.shared.exit_codes import DONE, REFUSED, UNKNOWN
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected, require_namespace
 from nacos_core.client.administration.notes import format_time
 from nacos_core.common.client_names import name_place
+from nacos_core.common.wording import Action, action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -36,9 +36,7 @@ def report(out: Printer, client: BlockingClient, only: str, since: datetime | No
         out.text(f"Enforced namespaces: {', '.join(found.enforced)}")
     if found.proposed_roles:
         out.heading("Proposed roles. Run these commands only for applications that you know:")
-        out.text(
-            *(f"nacos-core {shlex.join(words)}" for each in found.proposed_roles for words in _list_commands(each))
-        )
+        out.text(*(out.spell(it) for each in found.proposed_roles for it in _list_commands(each)))
     return REFUSED if found.refused else UNKNOWN if found.complete_since is None else DONE
 
 
@@ -58,7 +56,7 @@ def enforce(out: Printer, client: BlockingClient, id: str, yes: bool, since: dat
         out.note("nothing was changed: confirm in a terminal, or give --yes")
         return REFUSED
     client.access.enforce(id)
-    out.result({"enforced": id, "cutOff": found.refused}, f"enforced {id}; `nacos-core access release {id}` opens it")
+    out.result({"enforced": id, "cutOff": found.refused}, t"enforced {id}; {action('access release', id)} opens it")
     return DONE
 
 
@@ -99,11 +97,11 @@ def _describe(found: AccessReport) -> Iterator[str]:
         yield "It cannot know programs that have not run since then, nor the reads at the start of older ones."
 
 
-def _list_commands(proposed: ProposedRole) -> Iterator[tuple[str, ...]]:
+def _list_commands(proposed: ProposedRole) -> Iterator[Action]:
     if proposed.is_new_user:
-        yield "user", "add", proposed.user
-    yield "role", "add", proposed.role, proposed.user
+        yield action("user add", proposed.user)
+    yield action("role add", proposed.role, proposed.user)
     if proposed.networks:
-        yield "role", "limit", proposed.role, ",".join(proposed.networks)
+        yield action("role limit", proposed.role, ",".join(proposed.networks))
     for each in proposed.permissions:
-        yield "permission", "add", proposed.role, each.resource, each.action
+        yield action("permission add", proposed.role, each.resource, each.action)

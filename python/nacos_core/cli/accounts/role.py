@@ -5,11 +5,11 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.cli.accounts.details import details_flag, load_details, show_list
 from nacos_core.cli.accounts.user import USERS
 from nacos_core.cli.shared.commands import Group, argument, check_choice, flag
-from nacos_core.cli.shared.questions import settle_objections
+from nacos_core.cli.shared.questions import Forced, settle_objections
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected, live_names
-from nacos_core.cli.shared.target import quote
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -46,7 +46,7 @@ def add(out: Printer, client: BlockingClient, role: str, user: str) -> None:
     """Give a user a role, and create the role if necessary."""
     client.roles.grant(role, user)
     out.result({"added": role}, f"{user} has the role {role}")
-    out.hint(f"`nacos-core permission add {quote(role)} 'NAMESPACE:*:*' r` lets this role read a namespace.")
+    out.hint(t"{action('permission add', role, 'NAMESPACE:*:*', 'r')} lets this role read a namespace.")
 
 
 @main.command("remove")
@@ -66,12 +66,12 @@ def remove(out: Printer, client: BlockingClient, role: str, user: str, all_users
 @argument("networks", help="such as 10.0.0.0/8, separated by commas; any ends the limit")
 @consent_option
 @connected(HASHING_SECONDS)
-def limit(out: Printer, client: BlockingClient, role: str, networks: str, force: bool) -> None:
+def limit(out: Printer, client: BlockingClient, role: str, networks: str, force: Forced) -> None:
     """Let the permissions of a role hold only in some networks."""
-    if not force and (outside := _find_outside(client, role, networks)):
+    if outside := _find_outside(client, role, networks):
         text = f"programs at {len(outside)} of its addresses would lose the role {role}"
         settle_objections(
-            out, [Objection("cuts-off", f"{text} ({', '.join(outside[:_SHOWN_COUNT])})", "add their networks")]
+            out, [Objection("cuts-off", f"{text} ({', '.join(outside[:_SHOWN_COUNT])})", "add their networks")], force
         )
     client.roles.limit(role, networks)
     out.result({"limited": role}, f"the networks of {role} are now: {networks}")

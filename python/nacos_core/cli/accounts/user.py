@@ -9,9 +9,9 @@ from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, option
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected, live_names
-from nacos_core.cli.shared.target import quote
 from nacos_core.client.administration.notes import format_time
 from nacos_core.client.errors import ServerRefused
+from nacos_core.common.wording import HTTP, Message, action
 from nacos_core.domain.accounts import OVERLAP_SECONDS, OVERLAP_SECONDS_MAX
 
 if TYPE_CHECKING:
@@ -21,10 +21,15 @@ if TYPE_CHECKING:
 
 USERS: Final = live_names(lambda client, _: (each.name for each in client.users.list()))
 _OVERLAP: Final = kinds.seconds(1, OVERLAP_SECONDS_MAX)
-_NEXT: Final = (
-    "Next, `nacos-core role add ROLE {user}` gives the user a role, and `nacos-core permission add ROLE 'shop:*:*' r` "
-    "lets that role read the namespace shop. For an application, --application-in does all that."
-)
+
+
+def _describe_next(user: str) -> Message:
+    role, permission = action("role add", "ROLE", user), action("permission add", "ROLE", "shop:*:*", "r")
+    return (
+        t"Next, {role} gives the user a role, and {permission} lets that role read the namespace shop. "
+        t"For an application, --application-in does all that."
+    )
+
 
 main: Final = Group("user", "Show and change the users of a running server (nacos-core, or Nacos 3 or newer).")
 
@@ -52,7 +57,7 @@ def list_users(out: Printer, client: BlockingClient, details: bool) -> None:
         out.items(users, heads, row)
 
 
-@main.command("add", epilog=f"{SOURCES} {_NEXT.format(user='USER')}")
+@main.command("add", epilog=f"{SOURCES} {HTTP.render(_describe_next('USER'))}")
 @argument("user")
 @option(
     "--application-in",
@@ -70,7 +75,7 @@ def add(out: Printer, client: BlockingClient, user: str, application_in: tuple[s
         out.result({"added": user, "role": user}, f"added {user} with the role {user}: {rights}")
         return
     out.result({"added": user}, f"added {user}")
-    out.hint(_NEXT.format(user=quote(user)))
+    out.hint(_describe_next(user))
 
 
 @main.command("remove")
@@ -105,7 +110,7 @@ def _confirm_password(out: Printer, client: BlockingClient, user: str) -> bool:
     except ServerRefused:  # users may change their own password, also at Nacos
         out.hint(f"cannot list the applications that log in as {user}; they will need the new password")
         return True
-    advice = f"`nacos-core user rotate {user}` would keep them working."
+    advice = f"{out.reader.mention(action('user rotate', user))} would keep them working."
     return logins.confirm_cut(out, found, advice, is_confirmed=False)
 
 

@@ -82,4 +82,4 @@ def on_folders(subject: str) -> Iterator[None]:
     try:
         yield
     except nacos_core.SettingsError as error:
-        raise nacos_core.NacosCoreError(str(error)) from None
+        raise nacos_core.NacosCoreError(error) from None

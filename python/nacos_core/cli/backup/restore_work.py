@@ -40,7 +40,7 @@ def open_backup(path: Path | None, key_file: Path | None, empty: Path | None) ->
     except OSError as error:
         raise BackupRefused(f"cannot read {path or 'standard input'}: {error.strerror}") from None
     except BackupRefused as error:
-        raise BackupRefused(f"cannot use the backup {path or 'on standard input'}: {error}") from None
+        raise BackupRefused(t"cannot use the backup {path or 'on standard input'}: {error}") from None
 
 
 def _receive(file: IO[bytes]) -> None:

@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, Any
 import nacos_core
 from nacos_core.cli.bench.loads import LOADS, Measurement, Target, measure
 from nacos_core.cli.shared import kinds
-from nacos_core.cli.shared.commands import command, flag, option
+from nacos_core.cli.shared.commands import command, option
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
+from nacos_core.cli.shared.questions import Forced
 from nacos_core.cli.shared.remote import HASHING_SECONDS, ServerOptions, is_typed, server_options
 from nacos_core.cli.shared.signals import interrupting
+from nacos_core.cli.shared.writing import force_option
 from nacos_core.common.optional_core import require_core
 
 if TYPE_CHECKING:
@@ -22,9 +24,9 @@ if TYPE_CHECKING:
 @option(
     "--seconds", metavar="TIME", type=kinds.seconds(0.1, 60), default=3.0, help="duration of each load, 0.1 to 60 (3)"
 )
-@flag("--force", help="load a server although it has clients")
+@force_option
 @server_options(HASHING_SECONDS)
-def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
+def main(out: Printer, seconds: float, force: Forced, **options: Any) -> int:
     """Measure reads, writes, registrations and the delay of pushes, over gRPC.
 
     It starts a node of its own, with its data in a temporary folder. It measures another server, which may be Nacos,
@@ -36,7 +38,7 @@ def main(out: Printer, seconds: float, force: bool, **options: Any) -> int:
         from nacos_core.cli.bench.other_server import borrow_namespace
 
         server = ServerOptions.take(options)
-        name, opened = server.describe(), borrow_namespace(out, server, is_forced=force)
+        name, opened = server.describe(), borrow_namespace(out, server, force)
     else:
         name, opened = f"nacos-core {nacos_core.__version__} on this machine", _start_node()
     found: list[Measurement] = []

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from nacos_core.cli.bench.loads import Target
 from nacos_core.cli.shared.printer import Printer
-from nacos_core.cli.shared.questions import settle_objections
+from nacos_core.cli.shared.questions import Forced, settle_objections
 from nacos_core.cli.shared.remote import ServerOptions
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.visits import Visit
@@ -14,13 +14,12 @@ from nacos_core.errors import NacosCoreError, SettingsError
 
 
 @contextmanager
-def borrow_namespace(out: Printer, options: ServerOptions, *, is_forced: bool) -> Iterator[Target]:
+def borrow_namespace(out: Printer, options: ServerOptions, force: Forced) -> Iterator[Target]:
     """Create a namespace for the loads, and remove it with its data however the block ends."""
     if options.cert_file:
         raise SettingsError("the load generator cannot present a certificate: use a server that asks for none")
     visit = Visit(options.prepare, options.timeout)
-    if not is_forced:
-        settle_objections(out, visit.object_to_clients())
+    settle_objections(out, visit.object_to_clients(), force)
     id = f"bench-{os.urandom(4).hex()}"
     target = Target(*visit.find_endpoint(), namespace=id)
     is_created = True  # also if Ctrl-C hides the answer

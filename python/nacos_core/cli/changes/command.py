@@ -24,6 +24,7 @@ from nacos_core.cli.shared.remote import connected, live_names, namespace_option
 from nacos_core.cli.shared.writing import WAITING_EPILOG, force_option, in_steps, wait_option
 from nacos_core.client.administration.notes import PENDING, format_time
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -104,7 +105,7 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         return
 
     difference = client.changes.diff(id)
-    lines["undo"] = found.obstacle.text if found.obstacle else f"nacos-core changes undo {id}"
+    lines["undo"] = found.obstacle.text if found.obstacle else out.spell(action("changes undo", id))
     out.result(out.merge(found, difference=difference))
     review.print_named(out, lines.items())
     out.text("")
@@ -151,7 +152,7 @@ def _confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -
         try:
             print_reversed(screen, client.changes.diff(change.change_id).changes)
         except nacos_core.AccessDenied as error:
-            out.note(f"cannot show the difference: {error}")
+            out.note(t"cannot show the difference: {error}")
     require_consent(out, f"{'Abort' if change.is_open else 'Take back'} {change.change_id}?")
 
 

@@ -8,7 +8,9 @@ from nacos_core.cli.changes.meetings import report_meetings
 from nacos_core.cli.changes.verdicts import judge_verdicts
 from nacos_core.cli.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, Finished
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
+from nacos_core.client.administration.terms import NOTE_CODE
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message, action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -35,7 +37,7 @@ def settle[Details](
     if change.request_id is not None:
         report_submitted(out, change)
     elif change.state == "unchanged" and change.details is None:  # such as steps that would release nothing
-        out.result(describe_outcome(change), "Nothing was changed: all is as this change would leave it.")
+        out.result(describe_outcome(out, change), "Nothing was changed: all is as this change would leave it.")
         await_verdicts(out, client, change, keys)
         raise Finished(DONE)
     elif change.state != "running":
@@ -62,20 +64,20 @@ def await_verdicts(out: Printer, client: BlockingClient, change: Change[object],
 
 def report_change(out: Printer, change: Change[object], fields: dict[str, object], text: str) -> None:
     """Print the result of a write that has ended, with its id if that is known."""
-    out.result(fields | describe_outcome(change), text)
+    out.result(fields | describe_outcome(out, change), text)
     hint_at_undo(out, change)
 
 
-def describe_outcome(change: Change[object]) -> dict[str, object]:
+def describe_outcome(out: Printer, change: Change[object]) -> dict[str, object]:
     """Return the fields that the JSON of a write gets beside its details."""
-    fields = {"state": change.state, "changeId": change.id, "meetings": change.meetings}
+    fields = {"state": change.state, "changeId": change.id, "meetings": out.reword(change.meetings)}
     return {name: each for name, each in fields.items() if each}
 
 
 def hint_at_undo(out: Printer, change: Change[object]) -> None:
     """Show a person the command that takes a write back."""
     if change.id and not out.is_json:
-        out.hint(f"`nacos-core changes undo {change.id}` takes it back")
+        out.hint(t"{action('changes undo', change.id)} takes it back")
 
 
 def report_write(
@@ -91,8 +93,10 @@ def report_write(
 def report_submitted(out: Printer, change: Change[object], *details: object) -> None:
     """Print a change that waits for a review or a time."""
     request = {"id": change.request_id, "state": change.state, "changeId": change.id}
-    meetings = {"meetings": change.meetings} if change.meetings else {}
-    out.result(out.merge(*details, request=request | meetings), change.note)
+    meetings = {"meetings": out.reword(change.meetings)} if change.meetings else {}
+    out.result(
+        out.merge(*details, request=request | meetings), *(it for it in change.diagnostics if it.code == NOTE_CODE)
+    )
 
 
 class Reporter:
@@ -138,16 +142,16 @@ class Reporter:
             self._out.result(value, line)
 
 
-def _describe_unwatched(id: str, state: str) -> str:
+def _describe_unwatched(id: str, state: str) -> Message:
     """Return what a change does after its wait was interrupted. The state is empty if none has arrived yet."""
-    withdraw, abort = f"`nacos-core changes withdraw {id}` cancels it", f"`nacos-core changes undo {id}` stops it"
+    withdraw, abort = t"{action('changes withdraw', id)} cancels it", t"{action('changes undo', id)} stops it"
     if state in PENDING:
         remedy = withdraw
     elif state:
-        remedy = f"{abort} and takes it back, and `nacos-core changes pause {id}` holds its steps"
+        remedy = t"{abort} and takes it back, and {action('changes pause', id)} holds its steps"
     else:
-        remedy = f"{withdraw} before it begins, and {abort} later"
-    return f"only the wait has ended: {id} goes on at the server. {remedy}"
+        remedy = t"{withdraw} before it begins, and {abort} later"
+    return t"only the wait has ended: {id} goes on at the server. {remedy}"
 
 
 def and_more(first: str, count: int) -> str:
@@ -155,9 +159,9 @@ def and_more(first: str, count: int) -> str:
     return f"{first} and {count - 1} more" if count > 1 else first
 
 
-def describe_applied(change_id: str | None) -> str:
+def describe_applied(change_id: str | None) -> Message:
     """Return the sentence about an apply that has taken effect."""
-    return f"Applied as {change_id}. `nacos-core changes undo {change_id}` takes it back."
+    return t"Applied as {change_id}. {action('changes undo', str(change_id))} takes it back."
 
 
 def describe_request(request: ReviewRequest) -> str:

@@ -16,7 +16,7 @@ def report_meetings(out: Printer, client: BlockingClient, change: Change[object]
     """Name the harmless meetings. If a write sets back an item of a rollout, offer to abort that rollout."""
     for each in change.meetings:
         if each.is_harmless:
-            out.hint(each.text)
+            out.hint(each)
     options = click.get_current_context().params
     if (
         change.state != "unchanged"

@@ -9,8 +9,9 @@ import nacos_core
 from nacos_core.cli.changes.following import describe_request
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, check_choice, flag, option
-from nacos_core.cli.shared.questions import choose_force
+from nacos_core.cli.shared.questions import Forced, choose_force
 from nacos_core.cli.shared.writing import TIME_HELP, force_option
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -38,7 +39,9 @@ def add_decisions(group: Group, of_one: Callable[[Handler], Handler]) -> None:
     @force_option
     @_comment_option
     @of_one
-    def approve(out: Printer, client: BlockingClient, id: str, revision: int | None, force: bool, comment: str) -> None:
+    def approve(
+        out: Printer, client: BlockingClient, id: str, revision: int | None, force: Forced, comment: str
+    ) -> None:
         """Approve the request of another person, which applies or schedules it."""
         shown = client.changes.review(id)
         if revision is None:
@@ -48,8 +51,8 @@ def add_decisions(group: Group, of_one: Callable[[Handler], Handler]) -> None:
                 out.note(text)
         request = client.changes.approve(id, revision=revision, message=comment, force=choose_force(out, force))
         if request.state == "applied" and any(each.startswith("rollout.start") for each in shown.notes):
-            following = f"`nacos-core changes wait {request.change_id}` follows it"
-            out.result(request, f"{request.change_id}: approved, and its steps have begun. {following}")
+            following = t"{action('changes wait', request.change_id)} follows it"
+            out.result(request, t"{request.change_id}: approved, and its steps have begun. {following}")
         else:
             report(out, request)
 
@@ -97,7 +100,7 @@ def _confirm(out: Printer, shown: ShownRequest) -> int:
     """Show a request in the terminal and ask. Return the revision that was shown."""
     if out.is_json or not out.can_ask():
         id = shown.request.change_id
-        raise nacos_core.SettingsError(f"give --revision: `nacos-core changes show {id}` prints it with the difference")
+        raise nacos_core.SettingsError(t"give --revision: {action('changes show', id)} prints it with the difference")
     _print(out, shown)
     with suppress(EOFError):
         if input("Approve this difference? [y/N] ").strip().lower() in ("y", "yes"):

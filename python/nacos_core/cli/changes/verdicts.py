@@ -8,6 +8,7 @@ import nacos_core
 from nacos_core.cli.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, UNKNOWN
 from nacos_core.client.administration.notes import count_of
 from nacos_core.common.names import Key
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -36,8 +37,8 @@ def judge_verdicts(out: Printer, client: BlockingClient, id: str, keys: Sequence
         if found.clients or found.other_rejections:
             _print(out, id, key, found)
     if any(each.rejections for each in deliveries.values()):
-        remedy = f"`nacos-core changes undo {id}` takes it back" if id else "publish another version"
-        out.note(f"an application has rejected the change, which is still published: {remedy}")
+        remedy = t"{action('changes undo', id)} takes it back" if id else "publish another version"
+        out.note(t"an application has rejected the change, which is still published: {remedy}")
         return NOT_AS_PLANNED
     if unsettled := [key[2] for key, each in deliveries.items() if not each.is_settled]:
         out.note(f"verdicts on {unsettled[0]} are missing after {VERDICT_SECONDS:g} s: `config delivery` names them")

@@ -10,6 +10,7 @@ from nacos_core.cli.cluster.secret import secret
 from nacos_core.cli.cluster.unmerged import unmerged
 from nacos_core.cli.shared.commands import Group, argument
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected, live_names
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -32,8 +33,8 @@ def list_members(out: Printer, client: BlockingClient) -> None:
         older = ", ".join(upgrade.older_members)
         step = f"upgrade and start {older}, then run" if older else "all members have that version, so you can run"
         out.text(
-            f"the upgrade to {upgrade.release} is not finished: {step} `nacos-core cluster finish-upgrade`. "
-            f"Until then, the members can go back as far as {upgrade.oldest_release}"
+            t"the upgrade to {upgrade.release} is not finished: {step} {action('cluster finish-upgrade')}. "
+            t"Until then, the members can go back as far as {upgrade.oldest_release}"
         )
 
 

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import nacos_core
 from nacos_core.cli.shared.commands import argument, command, flag
 from nacos_core.cli.shared.remote import connected
+from nacos_core.common.wording import action
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
@@ -34,8 +35,8 @@ def promote(out: Printer, client: BlockingClient, site: str, force: bool, dry_ru
         _print_open_work(out, plan)
         if not (dry_run or yes) and out.can_ask() and not out.ask(f"Promote {site} without these changes?"):
             raise nacos_core.NacosCoreError("nothing was changed")
-    unwatched = "a promotion that has begun cannot be stopped: `nacos-core cluster list` shows how far it is"
-    with out.noting_interrupt(lambda: f"only the wait has ended, and {unwatched}"):
+    unwatched = t"a promotion that has begun cannot be stopped: {action('cluster list')} shows how far it is"
+    with out.noting_interrupt(lambda: t"only the wait has ended, and {unwatched}"):
         done = plan if plan and dry_run else client.cluster.promote(site, force=force)
     if plan and done.open_work != plan.open_work:  # another member had newer data
         _print_open_work(out, done)
@@ -53,7 +54,7 @@ def _explain_loss(plan: Promotion) -> str:
 def _print_open_work(out: Printer, plan: Promotion) -> None:
     if plan.open_work:
         out.note(
-            "these changes will wait for a person, because the other site may have cancelled them. Withdraw or undo "
-            "the unwanted ones, then run `nacos-core cluster resume`:",
+            t"these changes will wait for a person, because the other site may have cancelled them. Withdraw or undo "
+            t"the unwanted ones, then run {action('cluster resume')}:",
             *plan.open_work,
         )

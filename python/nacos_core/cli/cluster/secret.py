@@ -6,6 +6,7 @@ from nacos_core.cli.shared.commands import Group, flag
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED, UNKNOWN
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected
 from nacos_core.client.administration.notes import format_time
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -26,7 +27,7 @@ def show_status(out: Printer, client: BlockingClient) -> int:
     if found.lacking:
         out.text(f"{'Not known to have the new secret' if has_old else 'No answer'}: {', '.join(found.lacking)}")
     elif has_old:
-        out.text("All members have the new secret: run `nacos-core cluster secret retire`.")
+        out.text(t"All members have the new secret: run {action('cluster secret retire')}.")
     else:
         out.text("No member accepts an old secret.")
     is_known = any(each.secret is not None for each in found.members if each.address in found.lacking)

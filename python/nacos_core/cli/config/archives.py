@@ -98,7 +98,7 @@ def load(
                 file, policy=policy, names_encoding=names_encoding, progress=bar, **terms
             )
         done = settle(out, client, change)
-        outcome = describe_outcome(change)
+        outcome = describe_outcome(out, change)
         hint_at_undo(out, change)
         if change.state == "unchanged":
             out.hint("nothing was changed")

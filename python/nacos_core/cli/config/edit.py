@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 @command("edit")
 @data_id_argument
-@flag("-y", "--yes", help="publish without asking; objections still need --force")
+@flag("-y", "--yes", help="publish without asking; objections still need --force=CODE")
 @flag("--create", help="begin with an empty text if the configuration does not exist")
 @option("--resume", metavar="FILE", type=kinds.PATH, help="go on with a kept text, and merge later changes into it")
 @force_option
@@ -158,7 +158,7 @@ class _Draft:
             except NacosCoreError as error:
                 if not self._asks or isinstance(error, nacos_core.OutcomeUnknown | nacos_core.AccessDenied):
                     raise
-                self._out.note(str(error))
+                self._out.note(error)
                 if not self._out.ask("Edit again?"):
                     break
         raise NacosCoreError("nothing was published")

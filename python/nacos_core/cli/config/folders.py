@@ -65,7 +65,7 @@ def plan(
 
 @command("apply")
 @_scope_options
-@flag("-y", "--yes", help="do not ask before removals; objections still need --force")
+@flag("-y", "--yes", help="do not ask before removals; objections still need --force=CODE")
 @flag("--one-by-one", help="give up all or nothing: for very many changes")
 @force_option
 @in_steps()
@@ -87,7 +87,9 @@ def apply(
         _print_plan(out, found, has_objections=bool(found.errors))  # otherwise the apply raises them
         if found.errors:
             return False
-        is_refused = bool(found.objections) and not terms["force"]  # they are the more important reason
+        is_refused = bool(found.objections) and not (
+            terms["force"] is True or callable(terms["force"])
+        )  # they matter more
         return await _confirm(out, 0 if yes or is_refused else _count_removals(found))
 
     change = client.config.apply(folder, confirm=confirm, check=not no_check, **scope, **terms)
@@ -119,7 +121,7 @@ async def _confirm(out: Printer, removed_count: int) -> bool:
 
 def _print_plan(out: Printer, found: Plan, *, has_objections: bool = True) -> None:
     _print_differences(out, found)
-    objections = map(str, found.objections if has_objections else ())
+    objections = map(out.reader.render, found.objections if has_objections else ())
     for text in (*found.warnings, *objections, *found.errors):
         if text not in out.warnings:
             out.note(text)

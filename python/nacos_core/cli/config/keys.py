@@ -18,6 +18,7 @@ from nacos_core.cli.shared.remote import in_group, live_names
 from nacos_core.cli.shared.writing import consent_option, in_steps
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.objections import name_confirmation
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -211,11 +212,17 @@ def _report(
         "checked": "Nothing was changed.",
         "done": f"Changed {names} of {data_id} in {client.namespace}.",
     }
-    fields = {"changes": done.changes, "difference": done.difference, "warnings": change.warnings}
+    fields = {
+        "changes": done.changes,
+        "difference": done.difference,
+        "warnings": list(map(str, out.reword(change.diagnostics))),
+    }
     fields |= {"objections": done.objections} if done.objections else {}
     report_change(out, change, dict(fields), texts[change.state])
-    if done.objections:  # of a dry run, whose warnings have named them
-        out.note("the write would need a confirmation: a terminal asks, and --force gives it")
+    force = click.get_current_context().params["force"]
+    if done.objections and force is not True:  # of a dry run, whose warnings have named them
+        needed = name_confirmation((*(force or ()), *(each.code for each in done.objections)))
+        out.note(t"the write would need a confirmation: a terminal asks, and {needed} gives it")
         raise Finished(REFUSED)
 
 

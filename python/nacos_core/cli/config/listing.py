@@ -7,6 +7,7 @@ import nacos_core
 from nacos_core.cli.shared.commands import argument, command, option
 from nacos_core.cli.shared.remote import in_group, require_namespace
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -79,4 +80,6 @@ def _point_elsewhere(out: Printer, client: BlockingClient, data_id: str, group: 
     with suppress(nacos_core.NacosCoreError):  # Nacos has no values
         parts = pattern.split("*")
         if names := [it.name for it in client.values.list() if it.text and all(part in it.text for part in parts)]:
-            out.hint(f"Values have this text too: {', '.join(names)}. `nacos-core value show NAME` lists their users.")
+            out.hint(
+                t"Values have this text too: {', '.join(names)}. {action('value show', rest='NAME')} lists their users."
+            )

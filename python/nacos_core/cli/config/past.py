@@ -95,7 +95,7 @@ def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group:
     try:
         old, current = client.config.event(data_id, event, group=group), client.config.stored(data_id, group=group)
     except nacos_core.AccessDenied as error:  # the user may still have the permission to write
-        out.note(f"cannot show the difference: {error}")
+        out.note(t"cannot show the difference: {error}")
         require_consent(out, f"Publish {data_id} {_name_version(event, None)}?")
         return
     version = _name_version(event, old.operation)

@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nacos_core.common.printable import to_lines
+from nacos_core.common.wording import HTTP, Message
 
 PASSWORD: Final = "nacos"
 """Password of the user nacos, unless NACOS_CORE_ADMIN_PASSWORD is set."""
@@ -23,6 +24,6 @@ class Options(NamedTuple):
     log_level: str
 
 
-def format_error(error: object) -> str:
+def format_error(error: Message) -> str:
     """Return a message of the command."""
-    return f"nacos-core dev: {to_lines(str(error))}"
+    return f"nacos-core dev: {to_lines(HTTP.render(error))}"

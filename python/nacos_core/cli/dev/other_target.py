@@ -4,6 +4,7 @@ import os
 
 from nacos_core.cli.shared.own_node import find_own_node
 from nacos_core.cli.shared.remote import find_default_server
+from nacos_core.common.wording import HTTP
 from nacos_core.errors import SettingsError
 
 
@@ -16,7 +17,7 @@ def explain_other_target(address: str) -> str:
         servers, context = find_default_server()
         urls = [each.url for each in parse_servers(servers)]
     except SettingsError as error:  # the node itself needs no context
-        return f"commands have no clear target: {error}. {remedy}"
+        return f"commands have no clear target: {HTTP.render(error)}. {remedy}"
     is_default = context is None and servers == find_own_node({}).url
     if is_default or parse_servers(address)[0].url in (each.replace("//localhost:", "//127.0.0.1:") for each in urls):
         return ""

@@ -172,7 +172,7 @@ async def _follow(folder: SeedFolder, running: RunningNode) -> None:
                 try:
                     await change.apply(running.node)
                 except NacosCoreError as error:
-                    _print(sys.stderr, format_error(f"not {change.done}: {error}"))
+                    _print(sys.stderr, format_error(t"not {change.done}: {error}"))
                 else:
                     _print(sys.stdout, change.done)
         await pause(pause_seconds)

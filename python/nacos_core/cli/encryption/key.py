@@ -12,6 +12,7 @@ from nacos_core.cli.shared import kinds, streams
 from nacos_core.cli.shared.commands import Group, argument, json_option, option
 from nacos_core.cli.shared.exit_codes import DONE, REFUSED
 from nacos_core.cli.shared.remote import HASHING_SECONDS, connected
+from nacos_core.common.wording import action
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import (
@@ -81,7 +82,7 @@ def _generate(file: Path | None) -> tuple[bytes, str, str]:
 def show_status(out: Printer, client: BlockingClient, expect: str | None, wait: float | None) -> int:
     """Show the keys of all members, and whether old keys and plain text are gone."""
     expected = None if expect is None else _read_id(expect)
-    unwatched = "only the wait has ended: the members go on encrypting, and `nacos-core key status` shows how far"
+    unwatched = t"only the wait has ended: the members go on encrypting, and {action('key status')} shows how far"
     with out.noting_interrupt(lambda: unwatched):
         found = client.cluster.encryption(expect=expected, wait_seconds=wait or 0)
     out.result(out.merge(found, expectedKey=expected))
@@ -136,7 +137,7 @@ def retire(out: Printer, client: BlockingClient, file: Path | None, archive: Pat
     members = client.cluster.encryption().members
     for each in members:
         if each.status.state in ("unknown", "rewriting") or any(key.id in old for key in each.status.keys[:1]):
-            raise NacosCoreError(f"{each.address} may still need an old key: see `nacos-core key status`")
+            raise NacosCoreError(t"{each.address} may still need an old key: see {action('key status')}")
     if not any(key.id == current for each in members for key in each.status.keys[:1]):
         raise NacosCoreError(f"no member of this cluster uses the key {current} of {_name(file)}: check --server")
     retired = ", ".join(old)

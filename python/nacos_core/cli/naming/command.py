@@ -14,7 +14,7 @@ from nacos_core.cli.naming.drain import drain
 from nacos_core.cli.naming.share import share
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import Group, argument, check_choice, combine, flag, option
-from nacos_core.cli.shared.questions import confirm_namespace
+from nacos_core.cli.shared.questions import Forced, confirm_namespace
 from nacos_core.cli.shared.remote import explain_missing_namespace, in_group, require_namespace
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.errors import ClientError
@@ -53,7 +53,7 @@ def register(
     metadata: Sequence[tuple[str, str]],
     persistent: bool,
     server: str,
-    force: bool,
+    force: Forced,
     **place: Any,
 ) -> None:
     """Register an instance until interrupted; a persistent instance stays registered."""
@@ -197,7 +197,7 @@ def nearest(
     min: int | None,
     off: bool,
     unset: bool,
-    force: bool,
+    force: Forced,
 ) -> None:
     """Show or set for which services clients get only the instances of their own site."""
     check_choice({"--min": min, "--off": off, "--unset": unset})

@@ -9,9 +9,9 @@ from nacos_core.cli.shared.commands import argument, command, flag, option
 from nacos_core.cli.shared.exit_codes import DONE, UNKNOWN
 from nacos_core.cli.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.cli.shared.remote import connected, namespace_option
-from nacos_core.cli.shared.target import quote
 from nacos_core.common.addresses import join_address
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import Message, action
 from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 
 if TYPE_CHECKING:
@@ -84,15 +84,13 @@ def _confirm_if_last(out: Printer, client: BlockingClient, ip: str, port: int, o
     require_consent(out, f"Take {address} offline?")
 
 
-def _describe_unwatched(address: str, namespace: str | None, group: str | None, service: str | None = None) -> str:
-    words = [address] if service is None else [service, address]
-    for name, value in (("--namespace", namespace), ("--group", group)):
-        if value is not None:
-            words += [name, value]
+def _describe_unwatched(address: str, namespace: str | None, group: str | None, service: str | None = None) -> Message:
+    arguments = [address] if service is None else [service, address]
+    undo = action("naming drain", *arguments, namespace=namespace, group=group, undo=True)
     reach = ", also in services that were drained before" if service is None else ""
     return (
-        f"only the wait has ended: {address} stays offline, and callers may still use it. "
-        f"`nacos-core naming drain {' '.join(map(quote, words))} --undo` brings it online again{reach}"
+        t"only the wait has ended: {address} stays offline, and callers may still use it. "
+        t"{undo} brings it online again{reach}"
     )
 
 

@@ -33,13 +33,19 @@ class Option(click.Option):
 
     Args:
         alone: its value if none follows it.
+        bare: its value unless `=` attaches one. So the next word stays an argument.
     """
 
     def __init__(
-        self, names: Sequence[str], *, section: str = "options", alone: str | None = None, **more: Any
+        self, names: Sequence[str], *, section: str = "options", alone: str | None = None, bare: str = "", **more: Any
     ) -> None:
         super().__init__(["-n", *names] if "--namespace" in names else names, **more)
-        self.section, self.alone = section, alone
+        self.section, self.alone, self.bare = section, alone, bare
+
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        """Return its line of the help, with the `=` that it needs."""
+        record = super().get_help_record(ctx)
+        return (f"{self.opts[-1]}={self.metavar}", record[1]) if record and self.bare else record
 
 
 class Argument(click.Argument):

@@ -1,6 +1,5 @@
 """Turns the errors of a command into a message and an exit code."""
 
-import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -10,8 +9,8 @@ from nacos_core.cli.shared.printer import Printer
 from nacos_core.client.errors import AccessDenied, NotSupported, Objected, ServerRefused, Unreachable
 from nacos_core.client.spelling import as_command
 from nacos_core.common.names import namespace_of
-from nacos_core.common.objections import list_lines
-from nacos_core.common.wording import HTTP
+from nacos_core.common.objections import list_lines, name_confirmation
+from nacos_core.common.wording import Message, action
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 
 
@@ -29,37 +28,33 @@ def run_reporting_errors(
     except BrokenPipeError:
         raise  # the reader of the pipe has closed it: ``cli`` handles this
     except SettingsError as error:
-        out.note(*str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
+        out.note(*out.reader.render(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
         return USAGE
     except Objected as error:
-        out.result({"objections": error.objections})
-        for line in (*list_lines(error.objections), "nothing was written. If it is no mistake, repeat it with --force"):
-            out.note(HTTP.render(line))
+        out.result({"objections": out.reword(error.objections)})
+        for line in list_lines(error.objections):
+            out.note(line)
+        out.note(t"nothing was written. If it is no mistake, repeat it with {name_confirmation(error.codes)}")
         return REFUSED
     except UnicodeEncodeError:  # Python passes invalid UTF-8 as surrogates (PEP 383)
         out.note("an argument is not UTF-8")
         return USAGE
     except (NacosCoreError, OSError) as error:
-        text = _explain(error, options if out.command.startswith(("config", "namespace")) else {})
-        if str(id := options.get("id")).startswith("change-"):
-            text = re.sub(
-                r"(?<!-)request \d+", lambda _: str(id), text, count=1
-            )  # servers name it by the number of its request
-        out.note(text)
+        out.note(_explain(error, options if out.command.startswith(("config", "namespace")) else {}))
         return (
             UNREACHABLE if isinstance(error, Unreachable) else UNKNOWN if isinstance(error, OutcomeUnknown) else REFUSED
         )
 
 
-def _explain(error: Exception, options: Mapping[str, Any]) -> str:
+def _explain(error: Exception, options: Mapping[str, Any]) -> Message:
     from nacos_core.domain.config.rules import check_key
 
     if isinstance(error, AccessDenied) and error.is_anonymous:
-        remedy = f"give --username, or set {ADMIN_VARIABLE}, or run `nacos-core login`"
-        return f"the server needs a login: {remedy} (it says: {error})"
+        remedy = t"give --username, or set {ADMIN_VARIABLE}, or run {action('login')}"
+        return t"the server needs a login: {remedy} (it says: {error})"
     if isinstance(error, ServerRefused) and not isinstance(error, AccessDenied | NotSupported):
         try:
             check_key(namespace_of(options.get("namespace")), options.get("group") or "", options.get("data_id") or "")
         except ParameterRefused as refusal:
-            return f"{str(error).rstrip('.')}: {refusal.detail}" if refusal.detail else str(error)
-    return str(error)
+            return f"{str(error).rstrip('.')}: {refusal.detail}" if refusal.detail else error
+    return error

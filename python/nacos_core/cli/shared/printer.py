@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.cli.shared.target import Target
+from nacos_core.common.diagnostics import OLD_DATA, Diagnostic, reword
 from nacos_core.common.printable import escape_json, to_line, to_lines
+from nacos_core.common.wording import Action, Message, Reader
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
@@ -38,13 +40,15 @@ class Printer:
         """The command prints several results, so each JSON value takes one line."""
         self.never_asks = False
         self.target = Target()
-        """The commands in its sentences repeat this target. Contents, tables and JSON stay as they are."""
+        """The commands that it suggests repeat this target."""
         self.has_old_data = False
         """The client has warned of an answer that no leader has confirmed."""
         self.warnings: set[str] = set()
         """Those of the client that it has printed."""
         self.confirmed: list[Objection] = []
         """A write does not repeat the questions of its dry run."""
+        self.overridden: list[Objection] = []
+        """The objections that a `--force` without codes has confirmed. The JSON of the result names them."""
         self._bar: Progress | None = None
         self._has_printed = False
 
@@ -53,9 +57,24 @@ class Printer:
         """Whether the results go to a terminal as text. Scripts depend on the other forms."""
         return not self.is_json and sys.stdout.isatty()
 
-    def result(self, value: object, *lines: str) -> None:
+    @property
+    def reader(self) -> Reader:
+        """The reader of its notes."""
+        return self.target.choose_reader(is_for_person=sys.stderr.isatty())
+
+    def spell(self, action: Action) -> str:
+        """Return an action as a line of the results, to be pasted into a shell."""
+        return self.target.choose_reader(is_for_person=self.is_for_person).spell_action(action)
+
+    def reword[Kind: Diagnostic](self, diagnostics: Iterable[Kind]) -> list[Kind]:
+        """Return diagnostics of the client as its JSON shows them."""
+        return [reword(each, self.reader) for each in diagnostics]
+
+    def result(self, value: object, *lines: Message) -> None:
         """Print a value as JSON, or these lines."""
         if self.is_json:
+            if self.overridden and isinstance(value, dict | msgspec.Struct):
+                value = self.merge(value, overridden=self.reword(self.overridden))
             text = json.dumps(msgspec.to_builtins(value), ensure_ascii=False, indent=None if self.is_stream else 2)
             print(escape_json(text), flush=True)
         self.text(*lines)
@@ -65,16 +84,16 @@ class Printer:
         """Return one JSON object with the fields of several."""
         return {name: value for each in objects for name, value in msgspec.to_builtins(each).items()} | fields
 
-    def text(self, *lines: str, style: str = "") -> None:
+    def text(self, *lines: Message, style: str = "") -> None:
         """Print lines that JSON does not have."""
-        completed = (self.target.complete(each, is_for_person=self.is_for_person) for each in lines)
-        self._print([(to_line(each), style) for each in completed])
+        reader = self.target.choose_reader(is_for_person=self.is_for_person)
+        self._print([(to_line(reader.render(each)), style) for each in lines])
 
     def verbatim(self, *lines: str) -> None:
         """Do as ``text`` for lines with stored data, in which a command is not ours to complete."""
         self._print([(to_line(each), "") for each in lines])
 
-    def heading(self, title: str, colour: str = "") -> None:
+    def heading(self, title: Message, colour: str = "") -> None:
         """Begin a part of the text."""
         self.text(*[""] * self._has_printed, title, style=f"bold {colour}")
 
@@ -126,23 +145,23 @@ class Printer:
             cells = (text + " " * (width - _width_of(text)) for text, width in zip(row, widths, strict=True))
             self.verbatim("  ".join(cells).rstrip())
 
-    def note(self, text: str, *details: str) -> None:
+    def note(self, text: Message, *details: Message) -> None:
         """Print a line about the command to stderr, and an indented line for each detail."""
         self._end_bar()
-        lines = (self.target.complete(each, is_for_person=sys.stderr.isatty()) for each in (text, *details))
+        lines = map(self.reader.render, (text, *details))
         try:
             print(f"nacos-core {self.command}: " + "\n  ".join(map(to_line, lines)), file=sys.stderr, flush=True)
         except OSError:  # a closed terminal must not end `run` or `sync`
             sys.stderr = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115 - for the rest of the process
 
-    def hint(self, text: str) -> None:
+    def hint(self, text: Message) -> None:
         """Print a line to stderr if that is a terminal. A script may take any text there for a failure."""
         if sys.stderr.isatty():
             self._end_bar()
-            print(to_line(self.target.complete(text, is_for_person=True)), file=sys.stderr, flush=True)
+            print(to_line(self.reader.render(text)), file=sys.stderr, flush=True)
 
     @contextmanager
-    def noting_interrupt(self, describe: Callable[[], str]) -> Iterator[None]:
+    def noting_interrupt(self, describe: Callable[[], Message]) -> Iterator[None]:
         """Say what the server goes on with if Ctrl-C ends the block. People press it to stop a mistake."""
         try:
             yield
@@ -188,10 +207,12 @@ class Printer:
 
         class Handler(logging.Handler):
             def emit(self, record: logging.LogRecord) -> None:
-                text = record.getMessage()
+                diagnostic: Diagnostic | None = getattr(record, "diagnostic", None)
+                text = printer.reader.render(diagnostic or record.getMessage())
                 if text not in noted:
                     printer.note(text)
-                printer.has_old_data |= hasattr(record, "is_unconfirmed")
+                    printer.overridden += filter(None, [getattr(record, "objection", None)])
+                printer.has_old_data |= diagnostic is not None and diagnostic.code == OLD_DATA
                 if record.name != _OUTAGES:  # a write repeats the warnings of the dry run before its question
                     noted.add(text)
 

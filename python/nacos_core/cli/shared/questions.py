@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING, Final
 import nacos_core
 from nacos_core.cli.shared.commands import flag
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.common.objections import Objection, list_lines
-from nacos_core.common.wording import HTTP
+from nacos_core.common.objections import Objection, ObjectionCode, list_lines
 from nacos_core.errors import NacosCoreError
 
 if TYPE_CHECKING:
@@ -19,7 +18,10 @@ if TYPE_CHECKING:
     from nacos_core.cli.shared.printer import Printer
     from nacos_core.client.administration.terms import Force
 
-_YES_HELP: Final = "do not ask in a terminal; objections still need --force"
+type Forced = bool | tuple[ObjectionCode, ...]
+"""The value of `--force`: its codes, or True without any."""
+
+_YES_HELP: Final = "do not ask in a terminal; objections still need --force=CODE"
 yes_option: Final = flag("-y", "--yes", help=_YES_HELP)
 """For a command that always asks. Pipelines give it with every run, so it must not confirm a mistake."""
 quiet_option: Final = flag("-y", "--yes", "never_asks", help=_YES_HELP)
@@ -47,13 +49,13 @@ def require_consent(out: Printer, question: str) -> None:
         raise NacosCoreError("nothing was changed")
 
 
-def choose_force(out: Printer, is_forced: bool) -> Force:
-    """Return how a command confirms objections: all, by a question, or not at all."""
-    return is_forced or (should_ask(out, False) and partial(_ask_about, out))
+def choose_force(out: Printer, given: Forced) -> Force:
+    """Return how a command confirms objections: as its `--force` says, by a question, or not at all."""
+    return given or (should_ask(out, False) and partial(_ask_about, out))
 
 
 async def _ask_about(out: Printer, objections: Sequence[Objection]) -> bool:
-    if new := [each for each in objections if each not in out.confirmed]:
+    if new := [each for each in objections if each.text not in {it.text for it in out.confirmed}]:
         _note_objections(out, new)
         if not await out.confirm(_QUESTION):
             raise NacosCoreError("nothing was changed")
@@ -63,23 +65,31 @@ async def _ask_about(out: Printer, objections: Sequence[Objection]) -> bool:
 
 def _note_objections(out: Printer, objections: Sequence[Objection]) -> None:
     for line in list_lines(objections):
-        out.note(HTTP.render(line))
+        out.note(line)
 
 
-def settle_objections(out: Printer, objections: Sequence[Objection]) -> None:
-    """Ask about the objections that only a command can find. Without a terminal, raise ``Objected``."""
-    if objections:
-        if not should_ask(out, False):
-            raise nacos_core.Objected(objections)
+def settle_objections(out: Printer, objections: Sequence[Objection], force: Force = False) -> None:
+    """Confirm the objections that only a command can find, as ``force`` says or by a question. Raise ``Objected``."""
+    codes = () if isinstance(force, bool) or callable(force) else force
+    needed = {each.code for each in objections}
+    if not (objections := [each for each in objections if each.code not in codes]):
+        return
+    if force is True:
+        from nacos_core.client.administration.notes import report_overridden
+
+        report_overridden(objections)
+    elif codes or not should_ask(out, False):
+        raise nacos_core.Objected(objections, needed)
+    else:
         _note_objections(out, objections)
         require_consent(out, _QUESTION)
         out.confirmed += objections
 
 
-def confirm_namespace(out: Printer, client: BlockingClient, is_forced: bool) -> None:
+def confirm_namespace(out: Printer, client: BlockingClient, force: Force) -> None:
     """Object to a namespace that does not exist, before a call of Nacos. Those must accept any id."""
-    if is_forced or client.namespace == DEFAULT_NAMESPACE:
+    if client.namespace == DEFAULT_NAMESPACE:
         return
     # At Nacos, the list of namespaces may need another port and other rights than the call of a script.
     if should_ask(out, False) or client.places.is_own_server(over_grpc=out.command == "naming register"):
-        settle_objections(out, client.places.object_to_namespace())
+        settle_objections(out, client.places.object_to_namespace(), force)

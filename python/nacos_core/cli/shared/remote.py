@@ -13,9 +13,10 @@ import nacos_core
 from nacos_core.cli.shared import credentials, kinds
 from nacos_core.cli.shared.commands import combine, flag, option
 from nacos_core.cli.shared.own_node import find_own_node
-from nacos_core.cli.shared.target import Target
+from nacos_core.cli.shared.target import CommandReader, Target
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
 from nacos_core.common.patterns import compile_later
+from nacos_core.common.wording import Reader, join
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -107,20 +108,20 @@ class ServerOptions(NamedTuple):
         options, inherited = dict[str, str](), dict[str, str]()
         url = _LOGIN_IN_URL.sub(r"\1", self.server)
         if self.context:  # also the current one, because another may be current when the command is pasted
-            options["--context"] = self.context.name
+            options["context"] = self.context.name
         if is_typed("server") or (not self.context and contexts.find_chosen()):
-            options["--server"] = url
+            options["server"] = url
         elif not self.context and url != find_own_node({}).url:
-            inherited["--server"] = url
+            inherited["server"] = url
         for name in ("ca_file", "cert_file", "key_file"):
             if is_typed(name) and (file := getattr(self, name)):
-                options[f"--{name.replace('_', '-')}"] = file
+                options[name] = file
 
         chosen = self.choose_namespace(namespace)
         if {chosen, self.choose_namespace(None)} != {DEFAULT_NAMESPACE}:
-            (inherited if namespace is None else options)["--namespace"] = chosen
+            (inherited if namespace is None else options)["namespace"] = chosen
         if group and group != DEFAULT_GROUP:
-            options["--group"] = group
+            options["group"] = group
         return Target(options, inherited)
 
     def describe(self) -> str:
@@ -156,15 +157,19 @@ class ServerOptions(NamedTuple):
         open = partial(run_client, session, servers, namespace=self.choose_namespace(namespace), login=login, tls=tls)
         return partial(open, cache=cache, request_timeout_seconds=self.timeout, labels=labels)
 
-    def connect(self, command: str, namespace: str | None, cache: str | None = None) -> BlockingClient:
-        """Open the client of a command."""
+    def connect(
+        self, command: str, namespace: str | None, cache: str | None = None, reader: Reader | None = None
+    ) -> BlockingClient:
+        """Open the client of a command. ``reader`` spells the texts of its results."""
         from nacos_core.client.http.fallback import FallbackSession
         from nacos_core.client.session import Session
 
         # Over HTTP, these would print the first state and then miss all changes.
         session = Session if command in ("watch", "subscribe") else FallbackSession
         labels = {"nacos-core.command": command}  # so its reads are no sign of a caller
-        return nacos_core.BlockingClient(self.plan_client(session, namespace, cache, labels))
+        return nacos_core.BlockingClient(
+            self.plan_client(partial(session, reader=reader or CommandReader({})), namespace, cache, labels)
+        )
 
 
 def is_typed(name: str) -> bool:
@@ -195,7 +200,9 @@ def _explaining_absence(client: BlockingClient, options: Mapping[str, Any], *, i
         else:
             hints = [client.places.explain_missing_namespace()] if is_inside else []
         if added := [each for each in hints if each not in str(error)]:
-            raise nacos_core.NotFound("; ".join((str(error).rstrip("."), *added)), error.code) from None
+            raise nacos_core.NotFound(
+                join("; ", (error if error.diagnostic else str(error).rstrip("."), *added)), error.code
+            ) from None
         raise
 
 
@@ -305,7 +312,7 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
             if may_write:
                 _check_empty_scope(server, before)
             out.target = server.build_target(namespace, options.get("group"))
-            with interrupting(), server.connect(name, namespace, cache) as client:
+            with interrupting(), server.connect(name, namespace, cache, out.reader) as client:
                 if name not in _READING:
                     inside = f", namespace {client.namespace}" if is_inside else ""
                     out.hint(f"target: {server.describe()}{inside}")

@@ -72,6 +72,8 @@ class Words:
         name, value = _split(word)
         if name not in self._options:
             self._context.fail(self._explain_unknown(name))
+        if value is None and (bare := getattr(self._options[name], "bare", None)):
+            return [name, bare]
         if not self._options[name].is_flag:
             return [name, self._take_value(name, rest) if value is None else value]
         if value is not None:

@@ -2,14 +2,15 @@
 
 from collections.abc import Callable
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import click
 
 import nacos_core
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import check_choice, combine, flag, option
-from nacos_core.cli.shared.questions import choose_force, quiet_option
+from nacos_core.cli.shared.questions import Forced, choose_force, quiet_option
+from nacos_core.common.objections import ObjectionCode, explain_unknown_code
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, STEPS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.common.text_files import from_system
 
@@ -35,8 +36,30 @@ _STEPS: Final = {
 """The field of ``Steps`` for each option."""
 
 message_option: Final = option("-m", "--message", default="", help="reason for the change, for the history")
-_FORCE_HELP: Final = "confirm the objections to this write (docs/reference/objections.md)"
-force_option: Final = flag("--force", help=_FORCE_HELP)
+
+
+def _read_codes(context: click.Context, parameter: click.Parameter, given: tuple[str, ...]) -> Forced:
+    """Return the codes of all `--force` options, or True if one has none."""
+    if _ALL_CODES in given:
+        return True
+    codes = tuple(code.strip() for each in given for code in each.split(","))
+    if "" in codes:  # such as an unset variable in a script, which must not confirm everything
+        raise click.BadParameter("a code is empty")
+    if why := explain_unknown_code(codes):
+        raise click.BadParameter(why)
+    return cast("tuple[ObjectionCode, ...]", codes) or False
+
+
+_ALL_CODES: Final = "\0"
+"""No command line can contain this."""
+force_option: Final = option(
+    "--force",
+    metavar="CODE,...",
+    multiple=True,
+    bare=_ALL_CODES,
+    callback=_read_codes,
+    help="confirm the objections with these codes, which a refusal names (docs/reference/objections.md)",
+)
 consent_option: Final = combine(force_option, quiet_option)
 """For a command whose only questions are objections."""
 wait_option: Final = flag(

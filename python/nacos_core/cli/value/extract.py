@@ -13,6 +13,7 @@ from nacos_core.cli.shared.remote import connected, namespace_option
 from nacos_core.cli.shared.writing import force_option, message_option, reviewed
 from nacos_core.cli.value.input import read_name
 from nacos_core.client.administration.notes import count_of
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -65,7 +66,7 @@ def extract(
     plan = change.details or plans[0]
     if change.state == "done":
         out.result(out.merge(plan, request=None, changeId=change.id), describe_applied(change.id))
-        out.text("The history and earlier exports still have these secrets: change them with `nacos-core value set`.")
+        out.text(t"The history and earlier exports still have these secrets: change them with {action('value set')}.")
     elif change.request_id is not None:
         report_submitted(out, change, plan)
     else:

@@ -12,7 +12,6 @@ from nacos_core import limits
 from nacos_core.client.administration import duplicates
 from nacos_core.client.administration.access import NO_OVERLAPS, send_revocation
 from nacos_core.client.administration.namespaces import Namespaces
-from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NotFound
@@ -20,6 +19,7 @@ from nacos_core.client.paging import ACCOUNTS
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, one_page
 from nacos_core.common.suggestions import guess_of
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.accounts import OVERLAP_SECONDS
 from nacos_core.errors import AlreadyExists
 from nacos_core.results.access import Overlap
@@ -128,8 +128,8 @@ class Users:
             await remote.send("PUT", f"{_PATH}/user", username=name, newPassword=password)
         except AccessDenied as error:
             if admin.login and admin.login.username != name and (kind := await admin.identify()).startswith("Nacos"):
-                remedy = respell(f"{kind} may refuse even administrators, so log in with --username {name}")
-                raise AccessDenied(f"{error} ({remedy})", error.code) from None
+                remedy = t"{kind} may refuse even administrators, so log in with {Parameter('username', name)}"
+                raise AccessDenied(t"{error} ({remedy})", error.code) from None
             raise
         remote.conclude(None)
 

@@ -1,7 +1,6 @@
 """``client.ai``."""
 
 import os
-import shlex
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -11,7 +10,7 @@ from typing import Final, Literal, TypeAlias, Unpack
 import msgspec
 
 from nacos_core.client.administration.ai_versions import check_prompt_name, list_warnings, read_version, save_files
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
@@ -20,6 +19,7 @@ from nacos_core.client.paging import RESOURCES
 from nacos_core.client.resources import PAGE_COUNT, PATH, RemoteResource
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items
+from nacos_core.common.wording import Message, Parameter, action, join
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.formats.difference import unified
 from nacos_core.results.ai import MAIN_FILES, AiContent, AiResource, AiSummary, Kind, SentVersion, Status
@@ -106,7 +106,9 @@ class AiRegistry:
         """
         is_named_by_file = kind == "prompt" and not name
         selection, name, version = read_version(kind, Path(path), name, version)
-        warnings = [check_prompt_name(Path(path), name)] if is_named_by_file and await self._find(kind, name) else []
+        warnings: list[Message] = []
+        if is_named_by_file and await self._find(kind, name):
+            warnings.append(check_prompt_name(Path(path), name))
         options = {
             "version": version,
             "status": status,
@@ -120,15 +122,19 @@ class AiRegistry:
         warnings += list_warnings(kind, selection.files)
         if (found := await self._find(kind, name)) and found.scope == "PRIVATE" and found.owner:
             namespace = self._remote.namespace
-            subject = shlex.join([kind, name] if namespace == "public" else [kind, name, "--namespace", namespace])
+            place = None if namespace == "public" else namespace
+            share = action("ai set", kind, name, namespace=place, scope="public")
             warnings.append(
-                f"it is private, so only {found.owner}, administrators and users with a grant see it:"
-                f" share it with `nacos-core ai set {subject} --scope public` "
-                f"or `nacos-core ai grant {subject} USER r`"
+                t"it is private, so only {found.owner}, administrators and users with a grant see it:"
+                t" share it with {share} or {action('ai grant', kind, name, rest='USER r', namespace=place)}"
             )
         warn(*warnings)
         sizes = {each: len(content) for each, content in sorted(selection.files.items())}
-        return Change("", "done", SentVersion(name, version, sizes, selection.skipped, warnings))
+        return Change(
+            "",
+            "done",
+            SentVersion(name, version, sizes, selection.skipped, list(map(self._remote.reader.render, warnings))),
+        )
 
     async def set_status(
         self, kind: Kind, name: str, version: str, status: Literal["online", "offline"], **terms: Unpack[Terms]
@@ -164,7 +170,8 @@ class AiRegistry:
         """Change the settings of a resource. None keeps one as it is."""
         settings = encode(description=description, tags=tags, scope=scope, owner=owner, enabled=enabled)
         if not settings:
-            raise SettingsError(respell("give one of --description, --tags, --scope, --owner, --enabled"))
+            named = join(", ", map(Parameter, ("description", "tags", "scope", "owner", "enabled")))
+            raise SettingsError(t"give one of {named}")
         return await self._write(self._open(kind, name, terms).request("PUT", **settings))
 
     async def grant(self, kind: Kind, name: str, user: str, action: Grant, **terms: Unpack[Terms]) -> Change[None]:
@@ -174,7 +181,8 @@ class AiRegistry:
     async def remove(self, kind: Kind, name: str, *, version: str | None, **terms: Unpack[Terms]) -> Change[None]:
         """Delete a version, or with None the whole resource. This cannot be undone."""
         if version is not None and not version.strip():  # such as an unset variable in a script
-            raise SettingsError(respell("--version is empty: give --all to delete all versions"))
+            every = Parameter("version", None, "--all")
+            raise SettingsError(t"{Parameter('version')} is empty: give {every} to delete all versions")
         return await self._write(self._open(kind, name, terms).request("DELETE", version=version))
 
     def _open(self, kind: Kind, name: str, terms: Terms, *, has_message: bool = False) -> RemoteResource:

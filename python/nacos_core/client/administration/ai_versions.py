@@ -8,11 +8,10 @@ import msgspec
 
 from nacos_core.client.administration.ai_files import Selection
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.client.administration.notes import respell
-from nacos_core.client.spelling import option
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import from_system, to_system
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.common.wording import Message, Parameter
 from nacos_core.domain.ai import archives, server_json
 from nacos_core.domain.ai.files import ENDPOINT, SERVER, Files
 from nacos_core.domain.ai.packages import AgentSpecReader, SkillReader, normalize_version
@@ -49,7 +48,7 @@ def read_version(kind: Kind, path: Path, name: str | None, version: str | None) 
         elif not name:
             name = from_system(path.resolve().stem) if kind == "prompt" else _read_name(files[main])
     except (InvalidParameter, *DECODING_ERRORS) as error:
-        raise SettingsError(f"{path}: {error}") from None
+        raise SettingsError(t"{path}: {error}") from None
     return selection, name, version
 
 
@@ -72,21 +71,21 @@ def _read_name(document: bytes) -> str:
     found = msgspec.json.decode(document, type=_Named)
     name = found.name or (found.server.get("name") if isinstance(found.server, dict) else None)
     if not isinstance(name, str) or not name.strip():
-        raise InvalidParameter(respell("it has no field `name`: add it, or give --name"))
+        raise InvalidParameter(t"it has no field `name`: add it, or give {Parameter('name')}")
     return name
 
 
-def check_prompt_name(given: Path, name: str) -> str:
+def check_prompt_name(given: Path, name: str) -> Message:
     """Keep two prompts whose files have one name from becoming versions of each other unnoticed. Return a warning."""
     path = given.resolve()
     twins = (folder / path.name for folder in path.parent.parent.glob("*/") if folder != path.parent)
     if name.lower() in _USUAL_PROMPT_NAMES and (twin := next(filter(os.path.exists, twins), None)):
-        own, same = (option(f"--name {each}", f"name={each!r}") for each in (path.parent.name, name))
+        own, same = (Parameter("name", each) for each in (path.parent.name, name))
         raise SettingsError(
-            f"the prompt {name} exists, and {twin} would get this name too:"
-            f" give {own} for a prompt of its own, or {same} for a new version"
+            t"the prompt {name} exists, and {twin} would get this name too:"
+            t" give {own} for a prompt of its own, or {same} for a new version"
         )
-    return respell(f"{given} became a version of the existing prompt {name}: give --name to choose the prompt")
+    return t"{given} became a version of the existing prompt {name}: give {Parameter('name')} to choose the prompt"
 
 
 def save_files(files: list[AiFile], folder: Path) -> None:
@@ -96,7 +95,8 @@ def save_files(files: list[AiFile], folder: Path) -> None:
     contents = {each.path: each.data for each in files}
     archives.check_paths(contents)  # the server is not trusted with the disk
     if PLATFORM.has_windows_names and (reserved := [it for it in contents if any(map(is_reserved, it.split("/")))]):
-        raise SettingsError(respell(f"Windows cannot have the file {reserved[0]}: get single files with --file"))
+        remedy = t"get single files with {Parameter('file')}"
+        raise SettingsError(t"Windows cannot have the file {reserved[0]}: {remedy}")
     modes = {each.path: each.executable for each in files if isinstance(each.executable, bool)}
     for path, content in contents.items():
         file = folder / to_system(path)

@@ -7,15 +7,15 @@ from typing import IO, TYPE_CHECKING, Final
 
 from nacos_core.client.administration.files import check_binary, check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.places import Places
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Progress
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
-from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES, has_values
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import Action, Parameter, action
 from nacos_core.domain.config.objections import object_to_omissions
 from nacos_core.errors import SettingsError
 from nacos_core.results.config import BulkResult, Name
@@ -73,7 +73,7 @@ async def load(
     unpacked = _unpack(content)
     has_templates = any(each.values.lower() not in ("", "false") for each in unpacked.configs)
     if has_templates and not await has_values(remote.admin):
-        raise NotSupported(respell(f"{file} has templates, but {NO_VALUES}. Export it with --finished"))
+        raise NotSupported(t"{file} has templates, but {NO_VALUES}. Export it with {Parameter('finished', True)}")
     await _object_for_nacos(remote, unpacked, policy)
     try:
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
@@ -119,12 +119,12 @@ def _read_archive(file: Path) -> bytes:
         raise SettingsError(f"{file} is an unpacked archive: pack it again with its hidden files, as `zip -r` does")
     if file.is_dir():
         move = "" if any((file / each).is_dir() for each in ("configs", "namespaces")) else _LAYOUT.format(file=file)
-        use = option(f"`nacos-core config apply {name}`", "config.apply")
-        raise SettingsError(f"{file} is a folder, and no archive: {move}{use} publishes its files")
+        use = action("config apply", str(file))
+        raise SettingsError(t"{file} is a folder, and no archive: {move}{use} publishes its files")
     content = read_bytes(file)
     if b"PK\x05\x06" not in content and not content.startswith(b"PK"):
-        use = option(f"`nacos-core config set DATA_ID --file {name}`", "config.set")
-        warn(f"{file} does not look like a zip archive: {use} publishes a single file")
+        use = Action("config set", (), (Parameter("content", option=f"--file {name}"),), "DATA_ID")
+        warn(t"{file} does not look like a zip archive: {use} publishes a single file")
     return content
 
 

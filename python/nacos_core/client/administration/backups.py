@@ -12,10 +12,10 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, NotSupported
 from nacos_core.client.http.transfers import download_backup
-from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.backups import BackupRefused, Description, verify
-from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.errors import NacosCoreError, SettingsError, for_python
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import load_keys
 
@@ -58,11 +58,11 @@ class Backups:
             except NotFound as error:
                 raise NotSupported(str(error)) from None
             except BackupRefused as error:
-                raise BackupRefused(f"the server has not sent a usable backup: {error}") from None
+                raise for_python(BackupRefused(t"the server has not sent a usable backup: {error}")) from None
             if keys is not None and description.key_id not in keys.ids:
                 found = f"needs the key {description.key_id}" if description.key_id else "is not encrypted"
-                remedy = f"check {option('--data-key-file', '`data_key_file`')}"
-                raise BackupRefused(f"the backup of this server {found}, so it was not kept: {remedy}")
+                remedy = t"check {Parameter('data_key_file')}"
+                raise for_python(BackupRefused(t"the backup of this server {found}, so it was not kept: {remedy}"))
         if not description.is_current:
             warn("this server knows no leader: the backup may lack the latest changes of other members")
         return Backup(size_bytes, description)

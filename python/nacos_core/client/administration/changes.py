@@ -8,7 +8,7 @@ from typing import Unpack
 import anyio
 
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
 from nacos_core.client.administration.terms import AnyChange, Change, Force, Terms, id_of, submittable
@@ -16,8 +16,9 @@ from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, Page
-from nacos_core.common.meetings import list_warnings
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import SettingsError
 from nacos_core.results.changes import ChangeDetails, ChangeDifferences, ChangePage, ChangeRow, NewChange
 from nacos_core.results.reviews import ReviewRequest, ShownRequest
@@ -128,7 +129,8 @@ class Changes:
         if isinstance(id, Change) and id.state == "unchanged":
             return Change("", "unchanged")
         if dry_run and remote.steps:
-            raise SettingsError(respell("--dry-run changes nothing, and takes no steps: omit --dry-run or --steps"))
+            dry = Parameter("dry_run", True)
+            raise SettingsError(t"{dry} changes nothing, and takes no steps: omit {dry} or {Parameter('steps')}")
         found = await remote.read_meant_change(id)
         id = found.change.change_id
         warn(*found.warnings)
@@ -136,7 +138,7 @@ class Changes:
             checked = await remote.post(
                 f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
             )
-            warn(*map(respell, list_warnings(checked.meetings)))
+            warn(*list_conflicts(checked.meetings))
             return Change("", "checked", checked, meetings=tuple(checked.meetings))
         if remote.steps:
             return await rollouts.start_undo(remote, id)

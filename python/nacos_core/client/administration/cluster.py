@@ -12,10 +12,10 @@ from nacos_core.client.administration.overview import collect
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import ServerRefused
-from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.common.wording import Parameter, action
 from nacos_core.domain.releases import RELEASES
-from nacos_core.errors import OutcomeUnknown, SettingsError
+from nacos_core.errors import OutcomeUnknown, SettingsError, for_python
 from nacos_core.results.cluster import (
     ClusterEncryption,
     ClusterSecrets,
@@ -99,18 +99,19 @@ class Cluster:
     async def promote(self, site: str, *, force: bool = False, dry_run: bool = False) -> Promotion:
         """Make a site the primary. ``force`` goes on without the other site and the changes that only it has."""
         if not site.strip():
-            listing = option("`nacos-core cluster list`", "cluster.status()")
-            raise SettingsError(f"{option('SITE', 'site')} must name a site: {listing} shows them")
+            raise SettingsError(
+                t"{Parameter('site', option='SITE')} must name a site: {action('cluster list')} shows them"
+            )
         try:
             found = await self._sites.send("POST", f"{_PATH}/sites/promote", site=site, force=force, dryRun=dry_run)
         except OutcomeUnknown as error:
             if dry_run or not force:
                 raise
-            again = option(f"`nacos-core cluster promote {site} --force`", "this call")
-            raise OutcomeUnknown(
-                f"{error}. An interrupted promotion does not go on by itself: when the members of {site} run, "
-                f"repeat {again}"
-            ) from None
+            again = action("cluster promote", site, force=True)
+            remedy = (
+                t"An interrupted promotion does not go on by itself: when the members of {site} run, repeat {again}"
+            )
+            raise for_python(OutcomeUnknown(t"{error}. {remedy}")) from None
         return decode(found, Promotion)
 
     async def unmerged(self) -> UnmergedChanges:
@@ -171,6 +172,7 @@ class Cluster:
                 login=admin.login,
                 tls=admin.tls,
                 timeout_seconds=admin.timeout_seconds,
+                reader=admin.reader,
             )
             for server in admin.servers
         }

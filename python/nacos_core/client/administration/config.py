@@ -9,7 +9,7 @@ from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack, cast
 
 from msgspec.structs import replace
 
-from nacos_core.client.administration.notes import collect_warnings, is_about_old_data, respell
+from nacos_core.client.administration.notes import collect_warnings
 from nacos_core.client.administration.terms import (
     AnyChange,
     Change,
@@ -21,9 +21,11 @@ from nacos_core.client.administration.terms import (
     submittable,
 )
 from nacos_core.client.config import ConfigClient
+from nacos_core.common.diagnostics import OLD_DATA
 from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.tags import join_tags
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
 
 if TYPE_CHECKING:
@@ -237,7 +239,7 @@ class Configurations(ConfigClient):
         from nacos_core.client.administration.remote import ask
 
         if isinstance(keys, str) or not (keys or missing):
-            raise SettingsError(respell("give a list of keys, or --missing"))
+            raise SettingsError(t"give a list of keys, or {Parameter('missing', True)}")
         async with open_sides(source, self._session.remote) as sides:
             shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
         remote = self._session.remote
@@ -317,9 +319,9 @@ class Configurations(ConfigClient):
         """Return the differences between a folder and the server, with all mistakes. Change nothing."""
         from nacos_core.client.administration.folders.apply import Run
 
-        with collect_warnings() as warnings:
+        with collect_warnings() as collected:
             plan = await self._session.remote.explain(Run(self._session.remote, Path(folder), scope).plan())
-        plan.warnings += filter(is_about_old_data, warnings)
+        plan.warnings += (each.text for each in collected.warnings if each.code == OLD_DATA)
         return plan
 
     @submittable

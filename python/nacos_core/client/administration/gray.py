@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple, Unpack
 
 from nacos_core.client.administration import effects
-from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.errors import NotFound
@@ -13,6 +12,7 @@ from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import Parameter, join
 from nacos_core.domain.config import gray_terms
 from nacos_core.domain.config.objections import object_to_line
 from nacos_core.domain.config.rules import known_type
@@ -44,7 +44,7 @@ class _Selection(NamedTuple):
         if len(rules) > 1:
             raise SettingsError("give only one of percent, labels, ips and tag")
         if self.is_fixed and (self.name or self.priority):
-            raise SettingsError(respell("releases by --ips or --tag have a fixed name and priority"))
+            raise SettingsError(t"releases by {Parameter('ips')} or {Parameter('tag')} have a fixed name and priority")
 
     def parse(self) -> tuple[dict[str, str], gray_terms.Terms]:
         """Return the parameters, and their meaning for the server. Raise ``SettingsError`` for invalid ones."""
@@ -56,7 +56,8 @@ class _Selection(NamedTuple):
         except InvalidParameter as error:
             raise SettingsError(str(error)) from None
         if rule is None:  # all clients would get the content
-            raise SettingsError(respell("the rule is empty: give --percent, --labels, --ips or --tag a value"))
+            named = join(", ", map(Parameter, ("percent", "labels", "ips")))
+            raise SettingsError(t"the rule is empty: give {named} or {Parameter('tag')} a value")
         return form, rule
 
     def keeps_priority(self, old: GrayVersion, rule: gray_terms.Terms) -> bool:
@@ -105,9 +106,8 @@ class GrayReleases:
         selection = _Selection(percent, labels, ips, tag, name, priority)
         selection.check()
         if content is None and (type or encrypted_data_key or values is not None):
-            raise SettingsError(
-                respell("--same-content cannot be combined with a content, its type, its key or --values")
-            )
+            same, templates = Parameter("content", None, "--same-content"), Parameter("values", True)
+            raise SettingsError(t"{same} cannot be combined with a content, its type, its key or {templates}")
         form, rule = selection.parse()
 
         releases = await _load(remote, key)
@@ -167,7 +167,7 @@ async def _find_running(remote: Remote, key: dict[str, str], name: str | None) -
         return _choose(await _load(remote, key), key, name)
     except NotFound as error:
         if earlier := await effects.list_earlier(remote, key, remote.terms.get("at")):
-            raise NotFound(f"{error}. If {earlier[0]} starts it, schedule its end after that has happened") from None
+            raise NotFound(t"{error}. If {earlier[0]} starts it, schedule its end after that has happened") from None
         raise
 
 

@@ -8,15 +8,16 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
 import msgspec
 from msgspec.structs import replace
 
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, encode, name_override
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotFound
-from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.diagnostics import reword
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.wording import Parameter, action
 from nacos_core.errors import SettingsError
 from nacos_core.results.keys import (
     ConfigKey,
@@ -38,8 +39,8 @@ Item: TypeAlias = KeyValue | Mapping[str, object] | None
 
 _PATH: Final = "/nacos/v3/admin/cs/config/key"
 _NO_HISTORY: Final = (
-    "this server has no history of keys: it is Nacos. "
-    "`nacos-core config history` lists the versions of the whole content"
+    t"this server has no history of keys: it is Nacos. "
+    t"{action('config history')} lists the versions of the whole content"
 )
 
 
@@ -70,7 +71,7 @@ class Keys:
         if found.key != key:
             warn(f"{key} is written as {found.key}, which is the same key for Spring")
         if found.is_hidden:
-            warn(f"the value of {key} is masked: {option('--reveal', 'reveal=True')} gives it with its secret")
+            warn(t"the value of {key} is masked: {Parameter('reveal', True)} gives it with its secret")
         return found
 
     async def history(self, data_id: str, key: str, *, group: str = DEFAULT_GROUP, reveal: bool = False) -> KeyHistory:
@@ -158,7 +159,7 @@ class Keys:
         """Remove these items from a list, or the one with this ``index``, counted from 0. Each must exist."""
         _check_name(key)
         if bool(items) == (index is not None):
-            raise SettingsError(f"give either the items to remove, or {option('--index', '`index`')}")
+            raise SettingsError(t"give either the items to remove, or {Parameter('index')}")
         edits = [_to_item_edit(key, "remove", each, None, spelling) for each in items]
         wanted = KeysRequest(items=edits or [ItemEdit(key, "remove", index=index)])
         return await self._change(data_id, group, wanted, dry_run, terms)
@@ -193,8 +194,12 @@ class Keys:
             done = decode(await remote.admin.send_json(_PATH, query, body), KeysChanged)
         except NoSuchRoute:
             return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
-        others = (str(each) for each in done.objections if "key" not in each.arguments)  # those are warnings too
-        warn(*map(respell, (*done.warnings, *others)))
+        if done.diagnostics:  # a node of 0.8.0 sends only texts
+            done.set_diagnostics([reword(each, remote.reader) for each in done.diagnostics])
+        done.objections = remote.select_unconfirmed(done.objections)
+        done.meetings = [reword(each, remote.reader) for each in done.meetings]
+        others = (each for each in done.objections if "key" not in each.arguments)  # those are warnings too
+        warn(*(done.diagnostics or done.warnings), *others)
         if done.state in ("unchanged", "checked"):
             return Change("", done.state, done, meetings=tuple(done.meetings))
         change = remote.conclude(done, done.change_id)

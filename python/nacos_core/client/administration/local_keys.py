@@ -10,15 +10,16 @@ from msgspec.structs import replace
 
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.effects import list_earlier
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.one_config import find_hidden_lines, read_existing
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Terms
 from nacos_core.client.errors import NotFound, NotSupported, Unreachable
 from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.http.location import is_before
-from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_sync
+from nacos_core.common.diagnostics import reword
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import CasMismatch, ConfigRefused
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.formats.keys.admission import check_edits
@@ -29,7 +30,7 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent, choose_format
 from nacos_core.formats.masking.hiding import hidden_difference
 from nacos_core.results.config import StoredConfig
-from nacos_core.results.keys import ConfigKey, KeysChanged, KeysRequest, KeyWarning
+from nacos_core.results.keys import ConfigKey, KeysChanged, KeysRequest
 
 ATTEMPTS_COUNT_MAX: Final = 10
 _PAUSE_SECONDS: Final = 0.1
@@ -51,8 +52,8 @@ class LocalKeys:
         if key is None:
             return await run_sync(lambda: content.list_keys(reveals=reveals))
         if (found := await run_sync(lambda: content.look_up(key, reveals=reveals))) is None:
-            hidden = f" ({option('--reveal', 'reveal=True')} also finds the keys in lines with a named secret)"
-            raise NotFound(f"{content.explain_missing(key)}{hidden if content.known and not reveals else ''}")
+            hidden = t" ({Parameter('reveal', True)} also finds the keys in lines with a named secret)"
+            raise NotFound(t"{content.explain_missing(key)}{hidden if content.known and not reveals else ''}")
         return [found]
 
     async def change(self, wanted: KeysRequest, terms: Terms, *, is_dry_run: bool) -> Change[KeysChanged]:
@@ -80,16 +81,15 @@ class LocalKeys:
             shown.objections = remote.select_unconfirmed(objections)
         else:
             await remote.settle(objections)
-            shown.coded_warnings = [each for each in shown.coded_warnings if not each.needs_consent]
-            shown.warnings = [each.text for each in shown.coded_warnings]
+            shown.set_diagnostics([each for each in shown.diagnostics if each.severity != "objection"])
         if is_dry_run or not edited.changed:
-            warn(*map(respell, shown.warnings))
+            warn(*shown.diagnostics)
             state: Final = "checked" if edited.changed else "unchanged"
             return Change("", state, replace(shown, state=state))
         done = await self._publish(base, edited.content.stored.content, remote.terms)
         if self._kind != "nacos-core":
             await self._check_stored(edited)
-        warn(*map(respell, shown.warnings))
+        warn(*shown.diagnostics)
         details = replace(shown, change_id=done.id, state="done") if done.state == "done" else None
         return cast("Change[KeysChanged]", replace(done, details=details))
 
@@ -158,8 +158,9 @@ class LocalKeys:
         else:
             contents, name = (before.stored.content, edited.content.stored.content), self._data_id
             difference = hidden_difference(*contents, before.format, name, f"{name} before", f"{name} after")
-        coded = list(map(KeyWarning.of, edited.warnings))
-        return KeysChanged("", "checked", changes, difference, [each.text for each in coded], coded_warnings=coded)
+        shown = KeysChanged("", "checked", changes, difference, [])
+        shown.set_diagnostics([reword(each, self._remote.reader) for each in edited.warnings])
+        return shown
 
 
 def _choose_pause(spent_seconds: float) -> float:

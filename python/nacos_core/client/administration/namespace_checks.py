@@ -9,6 +9,7 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.diagnosis import Finding, Outcome
 from nacos_core.client.errors import NotFound
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.wording import action
 from nacos_core.errors import NacosCoreError
 
 _REQUIRED: Final = ("HTTP", "ready", "login")
@@ -40,8 +41,12 @@ async def _judge(remote: Remote) -> tuple[Outcome, str]:
         if await places.is_denied():
             return "problem", f"this user has no permission in {namespace}: correct the id, or give the user one"
         if await places.is_used():
-            return "note", f"{error}: it is in use, but `nacos-core namespace add {namespace}` has not created it"
-        return "problem", f"{error} (clients name its id, which `nacos-core namespace list` shows)"
+            add = remote.reader.mention(action("namespace add", namespace))
+            return "note", f"{error}: it is in use, but {add} has not created it"
+        return (
+            "problem",
+            f"{error} (clients name its id, which {remote.reader.mention(action('namespace list'))} shows)",
+        )
     except NacosCoreError as error:
         return "note", f"{namespace} was not checked: {error}"
     return "ok", f"{namespace} exists"

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
-from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import PROTECTIONS_PATH, Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused
@@ -12,6 +11,7 @@ from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_ite
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.common.suggestions import explain_unknown_namespace
+from nacos_core.common.wording import Message, Parameter, action, join
 from nacos_core.errors import AlreadyExists, NacosCoreError
 from nacos_core.results.namespaces import NamespaceDetail, ProtectedNamespace
 
@@ -48,11 +48,12 @@ class Namespaces:
     async def remove(self, id: str, *, force: bool = False) -> None:
         """Remove an empty namespace. With ``force`` it may have configurations and values, which stay."""
         found = _choose([each async for each in self.list()], id)
-        contents = [f"{found.config_count} configurations"] if found.config_count else []
+        contents: list[Message] = [f"{found.config_count} configurations"] if found.config_count else []
         if found.has_values:
-            contents.append(f"values or secrets (`nacos-core value list --namespace {id}`)")
+            contents.append(t"values or secrets ({action('value list', namespace=id)})")
         if contents and not force:
-            raise ServerRefused(respell(f"{id} has {' and '.join(contents)}: remove them, or use --force to keep them"))
+            remedy = t"remove them, or use {Parameter('force', True)} to keep them"
+            raise ServerRefused(t"{id} has {join(' and ', contents)}: {remedy}")
         await self._remote.send("DELETE", _PATH, namespaceId=id)
 
     @one_page

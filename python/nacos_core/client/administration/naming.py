@@ -12,10 +12,10 @@ from nacos_core.client.administration.terms import Change, submittable
 from nacos_core.client.choice import check_metadata
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
-from nacos_core.client.spelling import option
 from nacos_core.common.addresses import join_address
 from nacos_core.common.items import Items, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
@@ -232,7 +232,8 @@ class Services(NamingClient):
                 raise
             found = error.data
         report = decode(found, DrainReport)
-        warn(*report.warnings)
+        warn(*report.diagnostics)
+        report.warnings = list(map(self._session.remote.reader.render, report.diagnostics))
         if report.problems:
             raise DrainUnconfirmed(report)
         return report
@@ -282,8 +283,8 @@ class Services(NamingClient):
         if service is not None:
             return {"namespaceId": self._namespace, "groupName": group, "serviceName": service}
         if group != DEFAULT_GROUP:
-            remedy = f"name a service, or omit {option('--group', 'group')}"
-            raise SettingsError(f"a minimum applies to a service or a whole namespace: {remedy}")
+            remedy = t"name a service, or omit {Parameter('group')}"
+            raise SettingsError(t"a minimum applies to a service or a whole namespace: {remedy}")
         return {"namespaceId": self._namespace}
 
     def _name_address(

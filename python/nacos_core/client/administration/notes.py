@@ -1,15 +1,15 @@
 """Warnings of administration, and wording that it shares with the commands."""
 
 import logging
-import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.client.spelling import option
-from nacos_core.common.patterns import compile_later
+from nacos_core.common.diagnostics import OLD_DATA, Diagnostic, to_diagnostic
+from nacos_core.common.objections import Objection
+from nacos_core.common.wording import PYTHON, Action, Message, action
 
 if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeRow
@@ -20,80 +20,70 @@ PENDING: Final = ("draft", "open", "scheduled")
 
 _PLACES_COUNT: Final = 5
 """Places in one message."""
-_OLD_DATA: Final = "no leader has confirmed this answer"
-_COLLECTED: Final = ContextVar[tuple[list[str], ...]]("collected_warnings", default=())
-
-_SWITCHES: Final = (
-    "ai",
-    "create-only",
-    "draft",
-    "dry-run",
-    "exact",
-    "finished",
-    "force",
-    "missing",
-    "prune",
-    "secret",
-    "values",
-)
-_WITH_VALUE: Final = (
-    *("at", "description", "enabled", "file", "folder", "group", "groups", "ips", "labels", "name", "namespace"),
-    *("override", "owner", "percent", "request", "review", "scope", "steps", "tag", "tags", "username", "version"),
-)
-_ARGUMENTS: Final = {
-    **{f"--{name}": f"{name.replace('-', '_')}=True" for name in _SWITCHES},
-    **{f"--{name}": f"`{name}`" for name in _WITH_VALUE},
-    "--all": "version=None",
-    "--as": "the spelling",
-    "--cas": "`cas_md5`",
-    "--no-values": "values=False",
-    "--same-content": "content=None",
-}
-"""The argument for each option of a command. Options of servers, such as ``--auth``, have none."""
-_OPTION: Final = compile_later(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
-"""An option with its placeholder. A whole command in backticks matches too, so that it stays as it is."""
-_ON_CHANGE: Final = compile_later(r"nacos-core changes (renew|show|submit|undo|withdraw) ([a-z]+-\d+)")
-"""Pasted from the log of a program, such a command could reach another cluster."""
 
 
-def respell(text: str) -> str:
-    """Return a message that names options, for its reader: Python callers get the arguments instead."""
-    in_python = _OPTION.sub(lambda found: _ARGUMENTS.get(found[1], found[0]), text)
-    in_python = _ON_CHANGE.sub(lambda found: f'changes.{found[1].replace("show", "get")}("{found[2]}")', in_python)
-    return option(text, in_python)
+class Collected(NamedTuple):
+    """What the calls of a block have reported."""
+
+    warnings: list[Diagnostic]
+    overridden: list[Objection]
+
+
+_COLLECTED: Final = ContextVar[tuple[Collected, ...]]("collected_warnings", default=())
 
 
 @contextmanager
-def collect_warnings() -> Iterator[list[str]]:
+def collect_warnings() -> Iterator[Collected]:
     """Also add the warnings of the block to a list."""
-    texts: list[str] = []
-    token = _COLLECTED.set((*_COLLECTED.get(), texts))
+    collected = Collected([], [])
+    token = _COLLECTED.set((*_COLLECTED.get(), collected))
     try:
-        yield texts
+        yield collected
     finally:
         _COLLECTED.reset(token)
 
 
-def warn(*texts: str) -> None:
+def warn(*messages: Message) -> None:
     """Tell the user what a call has not done, or what limits its effect. A command prints these to stderr."""
-    for text in texts:
-        LOGGER.warning("%s", text)
-    for collected in _COLLECTED.get():
-        collected += texts
+    for each in map(to_diagnostic, messages):
+        _log(each)
+        _collect(each)
+
+
+def report_overridden(objections: Iterable[Objection]) -> None:
+    """Name the objections that a confirmation without codes has covered. Nobody has seen them before."""
+    for each in objections:
+        text = t"overrode the objection {each.code}: {each.text_parts or each.text}"
+        warning = Diagnostic.of("overridden", text, item=each.item, arguments={"code": each.code})
+        _log(warning, objection=each)
+        _collect(warning)
+        for collected in _COLLECTED.get():
+            collected.overridden.append(each)
 
 
 def warn_of_old_data(server: object, *, is_logged: bool) -> None:
-    """Warn that an answer is not confirmed. The record is marked, because it decides the exit code of some commands."""
-    text = f"{_OLD_DATA}: the data of {server} may lack the latest changes"
+    """Warn that an answer is not confirmed."""
+    text = f"no leader has confirmed this answer: the data of {server} may lack the latest changes"
+    warning = Diagnostic(OLD_DATA, text)
     if is_logged:
-        LOGGER.warning("%s", text, extra={"is_unconfirmed": True})
+        _log(warning)
+    _collect(warning)
+
+
+def _log(warning: Diagnostic, **more: object) -> None:
+    """The record has the text for a Python program, and the data for a handler with another reader."""
+    LOGGER.warning("%s", PYTHON.render(warning), extra={"diagnostic": warning, **more})
+
+
+def _collect(warning: Diagnostic) -> None:
     for collected in _COLLECTED.get():
-        collected += [] if text in collected else [text]
+        if warning not in collected.warnings:
+            collected.warnings.append(warning)
 
 
-def is_about_old_data(text: str) -> bool:
-    """Return whether a warning is one of ``warn_of_old_data``."""
-    return text.startswith(_OLD_DATA)
+def respell(text: str) -> str:
+    """Return a text as it is."""
+    return text
 
 
 def format_time(stamp: int | str) -> str:
@@ -103,9 +93,9 @@ def format_time(stamp: int | str) -> str:
     return datetime.fromtimestamp(stamp / 1000, tz=UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def describe_setting(namespace: str, name: str) -> str:
-    """Return the command that sets a secret."""
-    return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
+def describe_setting(namespace: str, name: str) -> Action:
+    """Return the action that sets a secret."""
+    return action("value set", name, secret=True, namespace=namespace)
 
 
 def describe_state(change: ChangeRow) -> str:

@@ -7,7 +7,6 @@ from typing import Any, Final
 import msgspec
 
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.places import Places
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import AnyChange, Change, id_of
@@ -18,7 +17,7 @@ from nacos_core.client.threads import run_sync
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER, Key
 from nacos_core.common.objections import Objection, Typed
-from nacos_core.common.wording import Parameter, join
+from nacos_core.common.wording import Parameter, action, join
 from nacos_core.domain.config import objections
 from nacos_core.domain.values.references import list_references
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
@@ -72,7 +71,7 @@ class OneConfig:
         for each in change.items:
             if (each.namespace, each.group, each.name) == key and each.type == "config" and each.event_id:
                 return str(each.event_id)
-        raise NotFound(f"{id} has made no version of {'/'.join(key)}: `nacos-core changes show {id}` shows it")
+        raise NotFound(t"{id} has made no version of {'/'.join(key)}: {action('changes show', id)} shows it")
 
     async def read_schema(self) -> AttachedSchema:
         """Return the schema, and why it is not enforced."""
@@ -183,9 +182,8 @@ class OneConfig:
 
     async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
         if wanted.create_only and wanted.cas_md5:
-            raise SettingsError(
-                respell("--cas and --create-only cannot be combined: --cas updates, --create-only creates")
-            )
+            cas, only = Parameter("cas_md5", option="--cas"), Parameter("create_only", True)
+            raise SettingsError(t"{cas} and {only} cannot be combined: {cas} updates, {only} creates")
         current = await self._read_current()
         if current and wanted.create_only:
             raise AlreadyExists
@@ -230,7 +228,7 @@ class OneConfig:
     async def _roll_back_in_steps(self, id: str, *, values: bool) -> Change[str]:
         current, events = await self._read_current(), await self._list_changes()
         if events is None:
-            raise NotSupported(respell(rollouts.NOT_SUPPORTED))
+            raise NotSupported(rollouts.NOT_SUPPORTED)
         formal = [each for each in events if not each["grayName"]]
         event = next((each for each in formal if str(each["id"]) == id.lstrip("0")), None)
         if event is None:
@@ -238,8 +236,9 @@ class OneConfig:
         old = await self._read_shown(event)
         latest = current or await self._read_shown(max(formal, key=lambda each: each["id"]))
         if values and (lost := sorted(_list_references(latest) - _list_references(old))):
-            effect = respell("Clients would get its old text, such as a retired password. --no-values confirms that")
-            raise ConfigRefused(f"event {id} lacks the reference {lost[0]} of the template. {effect}")
+            plain = Parameter("values", False)
+            effect = t"Clients would get its old text, such as a retired password. {plain} confirms that"
+            raise ConfigRefused(t"event {id} lacks the reference {lost[0]} of the template. {effect}")
         attributes = old["attributes"] | {"values": old["attributes"].get("values") or "false"}
         if not attributes["schema"].strip():  # a rollback keeps a later schema
             del attributes["schema"]

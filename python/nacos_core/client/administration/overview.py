@@ -10,6 +10,7 @@ from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import count_of
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
+from nacos_core.client.troubles import Trouble
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.access import LoginReport
 from nacos_core.results.config import FoundDeliveries
@@ -21,7 +22,8 @@ _LATEST_COUNT: Final = 5
 
 async def collect(remote: Remote, namespace: str) -> Overview:
     """Return the overview of one namespace, or of all."""
-    found = Overview([each["text"] for each in await remote.send("GET", "/nacos/v3/console/health/troubles")])
+    troubles = await remote.get("/nacos/v3/console/health/troubles", list[Trouble])
+    found = Overview([each.render(remote.reader) for each in troubles])
     if namespace and (missing := await explain_missing(remote, namespace)):
         raise NotFound(missing)
     parts = {"services": _add_services, "rejections": _add_rejections, "changes": _add_changes}

@@ -16,6 +16,7 @@ from nacos_core.client.http.fallback import Fallback
 from nacos_core.client.session import Session
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.common.objections import Objection
+from nacos_core.common.wording import action
 from nacos_core.domain.config.objections import object_to_namespace
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.config import Delivery, DeliverySummary, FoundDeliveries, Place, Waiting
@@ -144,7 +145,8 @@ class Places:
             texts += await self._explain_listener(missing[searched])
             searched += 1
         if searched < len(missing) or len(found.items) < found.total_count:  # the health names silent members
-            texts.append("not all listeners were checked: `nacos-core config delivery DATA_ID` checks those of a name")
+            check = self._remote.reader.mention(action("config delivery", rest="DATA_ID"))
+            texts.append(f"not all listeners were checked: {check} checks those of a name")
         return texts
 
     async def _explain_listener(self, listened: DeliverySummary) -> list[str]:

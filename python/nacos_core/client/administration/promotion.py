@@ -9,7 +9,7 @@ from nacos_core.client import contexts
 from nacos_core.client.administration import forecasts
 from nacos_core.client.administration.contents import Name, read_pages
 from nacos_core.client.administration.namespaces import explain_missing
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.one_config import compare_masks, find_hidden_lines, read_masked, read_stored
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Progress, Terms
@@ -18,7 +18,7 @@ from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
 from nacos_core.client.threads import run_sync
-from nacos_core.common.meetings import Meeting, list_warnings
+from nacos_core.common.meetings import Meeting, list_conflicts
 from nacos_core.common.names import namespace_of
 from nacos_core.common.objections import Objection
 from nacos_core.common.wording import action
@@ -55,7 +55,7 @@ async def foresee_promotion(
         if await read_stored(target, data_id, group) != base:
             raise CasMismatch
         return ()
-    warn(*map(respell, list_warnings(meetings)))
+    warn(*list_conflicts(meetings))
     return tuple(meetings)
 
 

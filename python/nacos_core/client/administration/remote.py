@@ -3,22 +3,23 @@
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from copy import copy
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, Self, get_args
+from typing import TYPE_CHECKING, Any, Final, Self
 from urllib.parse import urlencode
 
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import report_overridden, warn
 from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Force, Steps, Terms, id_of
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotSupported, Objected, ServerRefused
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.paging import Listing, PagedList
 from nacos_core.client.servers import ServerAddress
-from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
+from nacos_core.common.diagnostics import reword
 from nacos_core.common.items import Items
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER, TYPED_HEADER
-from nacos_core.common.objections import ALL, Objection, ObjectionCode, is_confirmed
+from nacos_core.common.objections import Objection, explain_unknown_code, is_confirmed
 from nacos_core.common.suggestions import guess_of
+from nacos_core.common.wording import Message, Parameter, Reader
 from nacos_core.errors import SettingsError
 from nacos_core.limits import CHANGE_MESSAGE_CHARACTERS_MAX
 from nacos_core.results.changes import ChangeDetails
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
+_DRAFT: Final = Parameter("draft", True)
 _WARNINGS_SHARE: Final = 0.5
 """Of the timeout, for which a server may look for objections, and again for warnings."""
 
@@ -52,7 +54,11 @@ class Remote:
         """The warnings that the plan of this write has given already."""
         self.replaced_ids: Collection[str] = ()
         """The open changes that the caller ends itself, so that their fate is no news."""
-        self._lack = ""
+        self._given: Collection[str] = ()
+        """The codes of ``force``. One is sent only after its objection, so the server records only needed ones."""
+        self._needed: set[str] = set()
+        """Those of them that have met an objection."""
+        self._lack: Message = ""
 
     @property
     def configs(self) -> ConfigRoutes:
@@ -60,6 +66,11 @@ class Remote:
         from nacos_core.client.http.configs import ConfigRoutes
 
         return ConfigRoutes(self.admin, self.namespace)
+
+    @property
+    def reader(self) -> Reader:
+        """The one for whom the texts of results are spelled."""
+        return self.admin.reader
 
     @property
     def message(self) -> str:
@@ -78,7 +89,7 @@ class Remote:
         """The id of the cluster that has made the write; empty if it has sent no receipt."""
         return self.receipts[-1].cluster if self.receipts else ""
 
-    def lacking(self, lack: str) -> Self:
+    def lacking(self, lack: Message) -> Self:
         """Return a copy that explains a missing route with this text."""
         other = copy(self)
         other._lack = lack
@@ -94,7 +105,7 @@ class Remote:
         other.terms, other.review = terms, _read_review(terms)
         if other.review.get("review", "scheduled") != "scheduled" and self.admin.login is None:
             raise SettingsError(
-                f"a review needs a server with --auth on, and a login: give {option('--username', 'username')}"
+                t"a review needs a server with authentication, and a login: give {Parameter('username')}"
             )
         if other.message and not has_message and other.review.get("changeMessage") != other.message:
             warn("this kind of change stores a message only as that of a review or a time")
@@ -103,7 +114,7 @@ class Remote:
                 raise SettingsError("this kind of change cannot be made in steps")
             other.steps = (steps if isinstance(steps, Steps) else Steps(steps))._to_fields()
         other.headers = {RECEIPT_HEADER: str(round(_WARNINGS_SHARE * min(self.admin.timeout_seconds, 60) * 1000))}
-        other.accept(*_read_force(terms.get("force")))
+        other._given, other._needed = _read_force(terms.get("force")), set()
         if "typed" in terms:
             other.headers[TYPED_HEADER] = terms["typed"]
         other.receipts = []
@@ -131,15 +142,20 @@ class Remote:
         return is_confirmed(code, self._confirmed)
 
     def select_unconfirmed(self, objections: Iterable[Objection]) -> list[Objection]:
-        """Return the objections that this write has not confirmed."""
-        return [each for each in objections if not self.has_confirmed(each.code)]
+        """Return the objections that this write has not confirmed. Further requests confirm the others."""
+        found = list(objections)
+        self._needed |= {each.code for each in found if each.code in self._given}
+        self.accept(*self._needed)
+        return [reword(each, self.reader) for each in found if not self.has_confirmed(each.code)]
 
     async def settle(self, objections: Iterable[Objection]) -> None:
         """Return once all objections are confirmed. Raise ``Objected`` otherwise."""
         if unconfirmed := self.select_unconfirmed(objections):
             force = self.terms.get("force")
-            if not callable(force) or not await ask(force, unconfirmed):
-                raise Objected(unconfirmed) from None
+            if force is True:  # the server gets only the codes that it names, so that it can record them
+                report_overridden(unconfirmed)
+            elif not callable(force) or not await ask(force, unconfirmed):
+                raise Objected(unconfirmed, self._needed) from None
             self.accept(*(each.code for each in unconfirmed))
 
     async def insist[Answer](self, send: Callable[[], Awaitable[Answer]]) -> Answer:
@@ -148,7 +164,7 @@ class Remote:
             try:
                 return await send()
             except Objected as error:
-                if not self.select_unconfirmed(error.objections):  # a proxy has dropped the header
+                if all(self.has_confirmed(each.code) for each in error.objections):  # a proxy has dropped the header
                     raise
                 await self.settle(error.objections)
 
@@ -162,8 +178,8 @@ class Remote:
             return Change(id, "done", details)
         receipt = self.receipts[-1]
         meetings = tuple(each for each in receipt.meetings if each.id not in self.replaced_ids)
-        muted = {*self.told, *(respell(each.text) for each in receipt.meetings if each not in meetings)}
-        warn(*(text for text in map(respell, receipt.warnings) if text not in muted))
+        muted = {*self.told, *(self.reader.render(each) for each in receipt.meetings if each not in meetings)}
+        warn(*(each for each in receipt.diagnostics if self.reader.render(each) not in muted))
         if receipt.state == "unchanged":
             return Change("", "unchanged", details, meetings=meetings)
         return Change(receipt.id or id, "done", details, cluster=receipt.cluster, meetings=meetings)
@@ -267,14 +283,13 @@ def name_override(terms: Terms) -> Terms:
 
 
 def _read_force(force: Force | None) -> Collection[str]:
-    """Return the codes that are confirmed from the start."""
-    if not force or callable(force):
+    """Return the codes that are confirmed without a question."""
+    if not force or force is True or callable(force):
         return ()
-    if force is True:
-        return (ALL,)
-    known = get_args(ObjectionCode.__value__)
-    if isinstance(force, str) or not isinstance(force, Collection) or any(each not in known for each in force):
-        raise SettingsError(f"force must be True, a function, or a list with codes of objections, got {force!r}")
+    if isinstance(force, str) or not isinstance(force, Collection):
+        raise SettingsError(f"force must be a list with codes of objections, a function, or True, got {force!r}")
+    if why := explain_unknown_code(force):
+        raise SettingsError(f"force: {why}")
     return force
 
 
@@ -286,14 +301,13 @@ def _read_review(terms: Terms) -> dict[str, str]:
     override = terms.get("override")
     if override is not None:
         if is_reviewed or numbers or terms.get("draft"):
-            raise SettingsError(
-                respell("--override changes at once: it takes neither --draft, --at nor --request, and no review")
-            )
+            others = t"neither {_DRAFT}, {Parameter('at')} nor {Parameter('request')}"
+            raise SettingsError(t"{Parameter('override')} changes at once: it takes {others}, and no review")
         return {"review": "override", "changeMessage": override}
     if is_reviewed:
         return {"review": "draft" if terms.get("draft") else "open", "changeMessage": _word_request(terms), **numbers}
     if terms.get("draft"):
-        raise SettingsError(respell("--draft belongs to --review MESSAGE"))
+        raise SettingsError(t"{_DRAFT} belongs to {Parameter('review', option='--review MESSAGE')}")
     return {"review": "scheduled", "changeMessage": terms.get("message") or "scheduled", **numbers} if numbers else {}
 
 

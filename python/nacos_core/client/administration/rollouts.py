@@ -7,11 +7,12 @@ from typing import Any, Final, TypeAlias
 import anyio
 import msgspec
 
-from nacos_core.client.administration.notes import PENDING, respell, warn
+from nacos_core.client.administration.notes import PENDING, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, encode
 from nacos_core.client.administration.terms import AnyChange, Change
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import ChangeFailed, NeedsPerson, NotFound, Unreachable
+from nacos_core.common.wording import Parameter, action
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.reviews import ReviewRequest
@@ -22,7 +23,7 @@ Status: TypeAlias = ReviewRequest | RolloutStatus | ChangeRow
 OUTAGE_SECONDS: Final = 120
 """How long a command that waits tries to reach a server, such as during a restart."""
 ROLLOUT_PATH: Final = "/nacos/v3/admin/cs/rollout"
-NOT_SUPPORTED: Final = "nothing was changed, because this server has no --steps: it is Nacos"
+NOT_SUPPORTED: Final = t"nothing was changed, because this server has no {Parameter('steps')}: it is Nacos"
 _REFRESH_SECONDS: Final = 0.5
 REQUEST_PATH: Final = "/nacos/v3/admin/review/request"
 _LISTED_COUNT: Final = 2000
@@ -44,9 +45,9 @@ async def start_undo(remote: Remote, id: str) -> Change[Any]:
 
 async def _begin(remote: Remote, request: Awaitable[Any]) -> Change[Any]:
     try:
-        started = await remote.lacking(respell(NOT_SUPPORTED)).explain(request)
+        started = await remote.lacking(NOT_SUPPORTED).explain(request)
     except OutcomeUnknown as error:
-        raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
+        raise OutcomeUnknown(t"{str(error).rstrip('.')}. {action('changes')} shows whether it has begun") from None
     warn(*started.get("warnings", ()))
     return msgspec.structs.replace(remote.conclude(None, started["changeId"]), state="running")
 

@@ -7,23 +7,27 @@ from typing import Any, Final, Literal, Protocol, TypeAlias, TypedDict
 
 import msgspec
 
-from nacos_core.client.administration.notes import collect_warnings, respell, warn
-from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
+from nacos_core.client.administration.notes import Collected, collect_warnings, warn
+from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged, read_message
 from nacos_core.client.http.confirmation import requiring_confirmation
+from nacos_core.common.diagnostics import Diagnostic, pair_warnings, reword
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection, ObjectionCode, Typed
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
-from nacos_core.errors import InvalidParameter, SettingsError
+from nacos_core.common.wording import PYTHON, Message
+from nacos_core.errors import InvalidParameter, SettingsError, WordedError, for_python
 
 Progress: TypeAlias = Callable[[int, int | None], object]
 """Gets how much is done, and the total; None if that is unknown."""
 type Confirm[Shown] = Callable[[Shown], bool | Awaitable[bool]]
 """Gets a plan, and returns whether it is to be applied."""
 type Force = bool | Collection[ObjectionCode] | Confirm[Sequence[Objection]]
-"""Confirms all objections, those with some codes, or those for which a function returns True."""
+"""Confirms the objections with some codes, those for which a function returns True, or all, which it then reports."""
 
 SUBMITTED: Final = 20202
 """The code with which a server has stored a change for a review or a later time."""
+NOTE_CODE: Final = "submitted"
+"""The code of the diagnostic that is the ``note`` of such a change."""
 
 
 class OfChange(Protocol):
@@ -163,6 +167,10 @@ class Change[Details](msgspec.Struct, frozen=True):
     """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
     meetings: tuple[Meeting, ...] = ()
     """The open changes and gray releases that it meets, each with its fate."""
+    diagnostics: tuple[Diagnostic, ...] = ()
+    """Its note and its warnings, with their codes."""
+    overridden: tuple[Objection, ...] = ()
+    """The objections that ``force=True`` has confirmed. They are also among the warnings."""
 
     @property
     def change_id(self) -> str:
@@ -177,11 +185,30 @@ def submittable[**Parameters, Details](
 
     @wraps(write)
     async def call(*arguments: Parameters.args, **named: Parameters.kwargs) -> Change[Details]:
-        with collect_warnings() as warnings, requiring_confirmation():
+        with collect_warnings() as collected, requiring_confirmation():
             change = await _read_state(write(*arguments, **named))
-        return msgspec.structs.replace(change, warnings=tuple(dict.fromkeys((*warnings, *change.warnings))))
+        return _complete(change, collected)
 
     return call
+
+
+def _complete[Details](change: Change[Details], collected: Collected) -> Change[Details]:
+    """Return a change with all its diagnostics, and with the fields that show them to a Python program."""
+    every = (reword(each, PYTHON) for each in (*collected.warnings, *change.diagnostics))
+    diagnostics = tuple({str(each): each for each in every}.values())
+    return msgspec.structs.replace(
+        change,
+        note=next((str(each) for each in diagnostics if each.code == NOTE_CODE), ""),
+        warnings=tuple(str(each) for each in diagnostics if each.code != NOTE_CODE),
+        meetings=tuple(reword(each, PYTHON) for each in change.meetings),
+        diagnostics=diagnostics,
+        overridden=tuple(reword(each, PYTHON) for each in collected.overridden),
+    )
+
+
+def note_request(message: Message) -> Diagnostic:
+    """Return the note of a change that waits for a review or a time."""
+    return Diagnostic.of(NOTE_CODE, message, severity="note")
 
 
 async def _read_state[Details](write: Awaitable[Change[Details]]) -> Change[Details]:
@@ -190,15 +217,41 @@ async def _read_state[Details](write: Awaitable[Change[Details]]) -> Change[Deta
     except NoSuchRoute as error:
         raise NotSupported(await error.explain()) from None
     except Unchanged as why:
-        warn(str(why))  # its caller expects a review, a schedule or a rollout, and gets none
+        warn(why)  # its caller expects a review, a schedule or a rollout, and gets none
         return Change("", "unchanged")
     except ServerRefused as error:
         if error.code != SUBMITTED or not isinstance(error.data, dict):
-            error.args = (respell(str(error)),)
             raise
         # A waiting change is an error, so that old clients do not take it for done.
-        number, warnings = error.data["id"], tuple(error.data.get("warnings", ()))
-        id = error.data.get("changeId") or f"request-{number}"
-        note, cluster = respell(str(error)), error.data.get("cluster", "")
-        meetings = msgspec.convert(error.data.get("meetings", ()), tuple[Meeting, ...])
-        return Change(id, error.data["state"], None, number, note, warnings, cluster, meetings)
+        request = msgspec.convert(error.data, _Request)
+        id, diagnostics = (
+            request.change_id or f"request-{request.id}",
+            (note_request(read_message(str(error), error.data)), *request.diagnostics),
+        )
+        return Change(
+            id,
+            request.state,
+            None,
+            request.id,
+            cluster=request.cluster,
+            meetings=request.meetings,
+            diagnostics=diagnostics,
+        )
+    except WordedError as error:  # of a check that the client shares with the node
+        for_python(error)
+        raise
+
+
+class _Request(msgspec.Struct, rename="camel"):
+    """The data of the answer to a write that waits for a review or a time."""
+
+    id: int
+    state: Literal["draft", "open", "scheduled"]
+    change_id: str = ""
+    cluster: str = ""
+    meetings: tuple[Meeting, ...] = ()
+    warnings: list[str] = []
+    diagnostics: list[Diagnostic] = []
+
+    def __post_init__(self) -> None:
+        pair_warnings(self.warnings, self.diagnostics)

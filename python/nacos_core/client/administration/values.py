@@ -6,15 +6,15 @@ from typing import Unpack
 
 from nacos_core.client import values
 from nacos_core.client.administration import rollouts
-from nacos_core.client.administration.notes import describe_setting, respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
-from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
-from nacos_core.common.meetings import list_warnings
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.optional_core import require_core
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import SettingsError
 from nacos_core.results.values import ChangedValue, Extraction, NamedValue, ValueDetails
 
@@ -136,14 +136,13 @@ class Values:
         except NotFound:
             users_count = 0
         if not users_count:
-            remedy = f"check the name and the namespace, or omit {option('--wait', 'must_fill')}"
-            raise NotFound(f"{namespace}/{name} fills in no configuration, so nothing was changed: {remedy}")
+            remedy = t"check the name and the namespace, or omit {Parameter('must_fill', True, '--wait')}"
+            raise NotFound(t"{namespace}/{name} fills in no configuration, so nothing was changed: {remedy}")
 
     async def _check_plain(self, name: str) -> None:
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write
             if (await values.read_value(self._remote.admin, self._namespace, name)).value.secret:
-                remedy = option(f"`{describe_setting(self._namespace, name)}`", "secret=True")
-                raise SettingsError(f"{name} is a secret: use {remedy}")
+                raise SettingsError(t"{name} is a secret: give {Parameter('secret', True)}")
 
     @submittable
     async def _change(
@@ -160,7 +159,7 @@ class Values:
         write = values.remove_value if wanted == {"value": None} else values.set_value
         done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
         if done.apply_id is None:
-            warn(*map(respell, list_warnings(done.meetings)))
+            warn(*list_conflicts(done.meetings))
             is_checked = dry_run and not done.is_unchanged
             return Change("", "checked" if is_checked else "unchanged", done, meetings=tuple(done.meetings))
         return remote.conclude(done, done.change_id or "")
@@ -175,7 +174,7 @@ class Values:
 def _check_dry_run(remote: Remote, dry_run: bool) -> None:
     if dry_run and (remote.review or remote.steps):
         raise SettingsError(
-            respell("--dry-run changes nothing, and needs no review, time or steps: omit the options for it")
+            t"{Parameter('dry_run', True)} changes nothing, and needs no review, time or steps: omit those"
         )
 
 

@@ -30,6 +30,7 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.threads import run_sync
 from nacos_core.client.tls import Tls
 from nacos_core.common.names import CONFIRM_HEADER
+from nacos_core.common.wording import PYTHON, Reader
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -67,6 +68,7 @@ class AdminApi:
         timeout_seconds: for a connection, and for the silence of a server.
         answer_seconds: a longer time for that silence.
         headers: those of every request.
+        reader: the one for whom the texts of results are spelled. Errors and warnings carry their data instead.
     """
 
     def __init__(
@@ -78,7 +80,9 @@ class AdminApi:
         tls: Tls | None = None,
         headers: Mapping[str, str] | None = None,
         answer_seconds: float = 0.0,
+        reader: Reader = PYTHON,
     ) -> None:
+        self.reader = reader
         self.servers = tuple(servers)
         self.login = login
         self.tls = tls
@@ -313,7 +317,7 @@ class AdminApi:
             return declined[0]
         if not has_waited:
             self._members.note_no_leader()
-        return Unconfirmed(f"no leader accepts writes or confirms reads: {unconfirmed[0]}", unconfirmed[0].code)
+        return Unconfirmed(t"no leader accepts writes or confirms reads: {unconfirmed[0]}", unconfirmed[0].code)
 
     async def _try_server[Result](
         self, server: ServerAddress, request: Request, send: _Send[Result], check_seconds: float

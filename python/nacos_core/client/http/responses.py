@@ -5,14 +5,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, refine
+from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, read_message, refine
 from nacos_core.client.http.confirmation import Declined, Unconfirmed
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls
 from nacos_core.client.servers import ServerAddress
 from nacos_core.common.names import ERROR_HEADER, UNCONFIRMED_KIND
 from nacos_core.common.partial_writes import PartlyWritten
-from nacos_core.errors import MemberWasPaused, OutcomeUnknown
+from nacos_core.errors import MemberWasPaused, OutcomeUnknown, for_python
 
 if TYPE_CHECKING:
     from nacos_core.client.http.exchange import Response
@@ -46,10 +46,10 @@ def read_response(server: ServerAddress, request: Request, response: Response, o
     except ServerRefused as error:
         kind = response.headers.get(ERROR_HEADER.lower())
         if kind == UNCONFIRMED_KIND:
-            raise Unconfirmed(str(error), error.code) from None
+            raise Unconfirmed(error, error.code) from None
         is_harmless = request.only_reads or kind == MemberWasPaused.wire_kind
         if response.status == 503 and (is_harmless or _is_before_handler(response.body)):
-            raise Declined(str(error), error.code, error.data) from None
+            raise Declined(error, error.code, error.data) from None
         raise refine(error, kind) from None
 
 
@@ -113,20 +113,21 @@ def _build_status_error(status: int, body: bytes, document: object) -> Exception
     message = document.get("message") if isinstance(document, dict) else None
     text = str(message or body.decode(errors="replace").strip()[:200] or f"HTTP status {status}")
     if status in (401, 403):
-        return AccessDenied(text, status)
+        return AccessDenied(read_message(text, document), status)
     if status in _NO_ROUTE_STATUSES:
         return NoSuchPath(text)
-    return ServerRefused(text, status)
+    return ServerRefused(read_message(text, document), status)
 
 
 def _build_coded_error(status: int, envelope: dict[str, Any]) -> Exception:
     code, data = envelope["code"], envelope.get("data")
     detail = data.get("detail") if isinstance(data, dict) else data  # imports and clones have a report as their data
-    text = detail if isinstance(detail, str) and detail else str(envelope.get("message") or f"code {code}")
+    plain = detail if isinstance(detail, str) and detail else str(envelope.get("message") or f"code {code}")
+    text = read_message(plain, envelope)
     if code in _NOT_FOUND:
         return NotFound(text, code)
     if code in _ACCESS_DENIED:
         return AccessDenied(text, code)
     if code == PartlyWritten.code[0] and status == 504:
-        return OutcomeUnknown(text)
+        return for_python(OutcomeUnknown(text))
     return ServerRefused(text, code, data)

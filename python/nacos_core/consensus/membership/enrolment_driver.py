@@ -175,7 +175,7 @@ class Enrolment:
         found += [trouble for until, trouble in self._claims.values() if trio.current_time() < until]
         if self._raft is not None and self._shares_address():
             name = self._own.name
-            text = f"{name} is the address of two members: give each its own with --advertise"
+            text = f"{name} is the address of two members: give each its own with the setting `advertise`"
             found.append(Trouble("address_taken", text, (name,)))
         return found
 

@@ -91,7 +91,7 @@ def decide(
     if own.is_standby:
         return Wait(
             f"a standby begins no cluster: waiting for a member of the primary site at {', '.join(names)}. If that "
-            "site is lost, name a running member in --join"
+            "site is lost, name a running member in the setting `join`"
         )
     for name, introduction in introductions.items():
         if name not in current:
@@ -134,8 +134,8 @@ def _find_moved(member: Member | None, introductions: Mapping[str, Introduction]
 def _find_disagreement(own: Introduction, name: str, other: Introduction) -> Wait | None:
     """Return why two listed nodes cannot begin a cluster together, if their options differ."""
     if other.site != own.site or other.is_standby:
-        theirs = f"is in the site {other.site}" if other.site else "has no --site"
-        return Wait(f"{name} {theirs}: the first members need the same --site, and a standby joins them later")
+        theirs = f"is in the site {other.site}" if other.site else "has no site"
+        return Wait(f"{name} {theirs}: the first members need the same setting `site`, and a standby joins them later")
     if other.listed != own.listed:
         return Wait(f"{name} was started with another list of members: {other.listed or 'none'}")
     return None

@@ -5,6 +5,7 @@ In all functions, ``found`` has the introductions of the nodes that answered, by
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from nacos_core.common.wording import action
 from nacos_core.consensus.membership.data_summary import describe
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
@@ -46,11 +47,11 @@ def lost_majority(configuration: Configuration, found: Found) -> Trouble | None:
     lost = sorted(each.address for each in replaced_members(configuration, found) if each in voters)
     if 2 * len(lost) < len(voters):
         return None
-    remedy = "make a new cluster from a member with `nacos-core cluster recover`"
+    remedy = t"make a new cluster from a member with {action('cluster recover')}"
     if configuration.standby_site:
-        remedy = f"run `nacos-core cluster promote {configuration.standby_site} --force`"
-    text = f"{', '.join(lost)} returned without data, so no majority is left: put the data folders back, or {remedy}"
-    return Trouble("lost_data", text, tuple(lost))
+        remedy = t"run {action('cluster promote', configuration.standby_site, force=True)}"
+    text = t"{', '.join(lost)} returned without data, so no majority is left: put the data folders back, or {remedy}"
+    return Trouble.of("lost_data", text, tuple(lost))
 
 
 def differences(

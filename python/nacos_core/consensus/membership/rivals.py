@@ -64,7 +64,7 @@ def admit(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
     if missing:
         return Wait(
             f"waiting for {', '.join(missing)}: this node has the data of a single node, and leads only once it knows "
-            "that the nodes before it have none. Start them; if they are lost, take them out of --join or --cluster"
+            "that the nodes before it have none. Start them; if they are lost, take them out of `join` or `cluster`"
         )
     return None
 

@@ -1,19 +1,23 @@
 """Cluster settings, derived from the user's settings and validated."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from nacos_core.common.addresses import join_address
+from nacos_core.common.wording import Parameter, action
 from nacos_core.consensus.peers.addresses import Member, find_self, is_loopback_host, parse_member, parse_members
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import SettingsError, StartError
+from nacos_core.settings.table import ADMIN_PASSWORD
 from nacos_core.system.secret import SECRET_VARIABLE
 
 if TYPE_CHECKING:
     from nacos_core.settings import Settings
+
+_SECRET: Final = Parameter("cluster_secret", option=SECRET_VARIABLE)
 
 
 class ClusterSettings(msgspec.Struct, frozen=True):
@@ -37,10 +41,12 @@ def cluster_settings(settings: Settings, *, may_span_machines: bool = True) -> C
     if all(setting is None for setting in wants_peers):
         return None
     if settings.port is None and settings.advertise is None:
-        raise SettingsError("a node without sockets needs ``advertise`` to have peers")
+        raise SettingsError(t"a node without sockets needs {Parameter('advertise')} to have peers")
     # A standby has the list of its own site, and joins the other site.
     if settings.cluster is not None and settings.join is not None and not settings.standby:
-        raise SettingsError("--cluster creates a cluster and --join enters an existing one: give one of them")
+        raise SettingsError(
+            t"{Parameter('cluster')} creates a cluster and {Parameter('join')} enters an existing one: give one of them"
+        )
     listed = () if settings.cluster is None else parse_members(settings.cluster)
     own = _own(settings) if settings.cluster is None else _find_own_in_list(settings, listed)
     contact = _parse_contact(settings, own)
@@ -52,7 +58,10 @@ def cluster_settings(settings: Settings, *, may_span_machines: bool = True) -> C
 def _check_standby(settings: Settings) -> None:
     knows_a_member = settings.join is not None or settings.cluster is not None
     if settings.standby and (settings.site is None or not knows_a_member):
-        raise SettingsError("--standby needs --site with the name of the standby, and --join with a running member")
+        raise SettingsError(
+            t"{Parameter('standby', True)} needs {Parameter('site')} with the name of the standby, and "
+            t"{Parameter('join')} with a running member"
+        )
 
 
 def _find_own_in_list(settings: Settings, listed: tuple[Member, ...]) -> Member:
@@ -68,7 +77,8 @@ def _parse_contact(settings: Settings, own: Member) -> Member | None:
     contact = parse_member(settings.join)
     if contact.name == own.name:
         raise SettingsError(
-            f"--join {settings.join} is this node itself: give the address of a member of the existing cluster"
+            t"{Parameter('join', settings.join)} is this node itself: give the address of a member of the existing "
+            t"cluster"
         )
     return contact
 
@@ -76,10 +86,13 @@ def _parse_contact(settings: Settings, own: Member) -> Member | None:
 def _check_links(settings: Settings, members: list[Member], *, may_span_machines: bool) -> None:
     """Raise ``SettingsError`` if these members must not be connected with these settings."""
     if settings.cluster_tls == "required" and settings.cluster_secret is None:
-        raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
+        raise SettingsError(
+            t"{Parameter('cluster_tls', 'required')} needs a cluster secret: members derive their keys from it"
+        )
     if settings.old_cluster_secret is not None and settings.cluster_secret in (None, settings.old_cluster_secret):
         raise SettingsError(
-            f"the old cluster secret needs a different new one: give it with --cluster-secret-file or {SECRET_VARIABLE}"
+            t"the old cluster secret needs a different new one: give it with {Parameter('cluster_secret_file')} or "
+            t"{_SECRET}"
         )
     if not may_span_machines and not all(is_loopback_host(member.host) for member in members):
         raise SettingsError(
@@ -106,7 +119,7 @@ def check_common_password(settings: Settings) -> None:
     """
     if settings.auth and settings.admin_password is None:
         text = "a new cluster with authentication needs the password of nacos"
-        raise SettingsError(f"{text}: set the same NACOS_CORE_ADMIN_PASSWORD for all members")
+        raise SettingsError(t"{text}: set the same {ADMIN_PASSWORD} for all members")
 
 
 def check_single_node_log(configuration: Configuration | None, data: object) -> None:
@@ -120,16 +133,19 @@ def check_single_node_log(configuration: Configuration | None, data: object) -> 
     if configuration is not None and len(configuration.members) > 1:
         others = ", ".join(member.address for member in configuration.members)
         raise StartError(
-            f"{data} belongs to a member of cluster {configuration.cluster_id} ({others}): give --cluster, or "
-            "--advertise with the address under which the others find this node (in a container: list the members and "
-            "remove MODE=standalone). If the others are gone for good, `nacos-core cluster recover` makes a single "
-            "node from this folder"
+            t"{data} belongs to a member of cluster {configuration.cluster_id} ({others}): give "
+            t"{Parameter('cluster')}, or {Parameter('advertise')} with the address under which the others find this "
+            t"node (in a container: list the members and remove MODE=standalone). If the others are gone for good, "
+            t"{action('cluster recover')} makes a single node from this folder"
         )
 
 
 def _own(settings: Settings) -> Member:
     if settings.port == 0:
-        raise SettingsError("--port 0 selects a random port that the other members cannot know: give --port a number")
+        raise SettingsError(
+            t"{Parameter('port', 0)} selects a random port that the other members cannot know: give "
+            t"{Parameter('port')} a number"
+        )
     named = settings.advertise or join_address(settings.hosts[0], settings.port or 0)
     member = parse_member(named)
     if settings.peer_port is None or "@" in named:
@@ -146,6 +162,6 @@ def check_secret(members: Iterable[Member], secret: bytes | None) -> None:
     exposed = [member for member in members if not is_loopback_host(member.host)]
     if secret is None and exposed:
         raise SettingsError(
-            f"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
-            f"join. Give every member the same --cluster-secret-file (or {SECRET_VARIABLE})."
+            t"the member {exposed[0].name} is not on a loopback address and there is no cluster secret: any host could "
+            t"join. Give every member the same {Parameter('cluster_secret_file')} (or {_SECRET})."
         )

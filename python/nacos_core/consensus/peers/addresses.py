@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from nacos_core.common.addresses import join_address
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import WrongAddress
 from nacos_core.limits import GRPC_PORT_OFFSET, PEER_PORT_OFFSET
 
@@ -124,26 +125,29 @@ def find_self(
         WrongAddress: no entry matches, or the entry has another peer port.
     """
     if port == 0:
-        raise WrongAddress("--port 0 takes any free port, which no list of members can name: it excludes --cluster")
+        raise WrongAddress(
+            t"{Parameter('port', 0)} takes any free port, which no list of members can name: it excludes "
+            t"{Parameter('cluster')}"
+        )
     listed = ", ".join(str(member) for member in members)
     if advertise is not None:
-        source, wanted = "--advertise", parse_member(advertise)
+        source, wanted = t"{Parameter('advertise')}", parse_member(advertise)
     elif host in _ANY_ADDRESS:
         raise WrongAddress(
-            f"this node listens on all addresses ({host}), so --advertise host:port must say which member it is: "
-            f"{listed}"
+            t"this node listens on all addresses ({host}), so {Parameter('advertise')} host:port must say which member "
+            t"it is: {listed}"
         )
     else:
-        source, wanted = "--host and --port", parse_member(join_address(host, port or 0))
+        source, wanted = t"{Parameter('host')} and {Parameter('port')}", parse_member(join_address(host, port or 0))
     found = [member for member in members if (member.host, member.port) == (wanted.host, wanted.port)]
     if len(found) != 1:
         raise WrongAddress(
-            f"{wanted.name} of {source} matches {len(found)} members; exactly one must be this node: {listed}"
+            t"{wanted.name} of {source} matches {len(found)} members; exactly one must be this node: {listed}"
         )
     if peer_port is not None and peer_port != found[0].peer_port:
         raise WrongAddress(
-            f"--peer-port is {peer_port} but the list has {found[0].peer_port} for this node; "
-            f"on every node it must say {found[0].name}@{peer_port}"
+            t"{Parameter('peer_port')} is {peer_port} but the list has {found[0].peer_port} for this node; on every "
+            t"node it must say {found[0].name}@{peer_port}"
         )
     return found[0]
 

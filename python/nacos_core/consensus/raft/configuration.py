@@ -222,7 +222,8 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         after = self._after(change)
         if live is not None and former is not None and former.node_id in live:
             raise MembershipChangeError(
-                f"{former.address} is the address of a running member: give the new node its own with --advertise"
+                f"{former.address} is the address of a running member: "
+                "give the new node its own with the setting `advertise`"
             )
         if live is not None and after.voters != self.voters:
             after._check_majority(live)

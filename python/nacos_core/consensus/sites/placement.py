@@ -43,7 +43,7 @@ class Placement(Policy):
             case PlaceMember(node_id, site):
                 address = configuration.require(node_id).address
                 if (known := configuration.site_of(node_id)) not in ("", site):
-                    raise MembershipChangeError(f"{address} is in the site {known}, not in {site!r}: check --site")
+                    raise MembershipChangeError(f"{address} is in the site {known}, not in {site!r}: check its `site`")
             case PromoteSite(site):
                 check_promotion(configuration, site, ready_ids)
         return change
@@ -59,7 +59,9 @@ class Placement(Policy):
 def check_site(configuration: Configuration, site: str) -> None:
     """Raise MembershipChangeError unless a site has members."""
     if not configuration.primary_site:
-        raise MembershipChangeError("this cluster has no sites: start its members with --site, and add a standby")
+        raise MembershipChangeError(
+            "this cluster has no sites: start its members with the setting `site`, and add a standby"
+        )
     if site not in configuration.sites:
         raise MembershipChangeError(f"no member is in the site {site!r}: {_name_sites(configuration)}")
 
@@ -85,17 +87,17 @@ def place(configuration: Configuration, member: Member) -> Member:
     site, sites = member.site, _name_sites(configuration)
     if not site:
         if configuration.primary_site:
-            raise MembershipChangeError(f"a new member needs --site: {sites}")
+            raise MembershipChangeError(f"a new member needs the setting `site`: {sites}")
         return member
     if site in configuration.sites:
         return replace(member, part="joining" if site == configuration.primary_site else "learner")
     if configuration.standby_site:
-        raise MembershipChangeError(f"{site!r} would be a third site, so check --site: {sites}")
+        raise MembershipChangeError(f"{site!r} would be a third site, so check its `site`: {sites}")
     if member.part != "learner":
-        raise MembershipChangeError(f"no member is in the site {site!r}: {sites}. Check --site, or add --standby")
+        raise MembershipChangeError(f"no member is in the site {site!r}: {sites}. Check its `site`, or set `standby`")
     if unnamed := [each.address for each in configuration.members if not each.site]:
         raise MembershipChangeError(
-            f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site"
+            f"a standby needs a named primary site: first restart {', '.join(unnamed)} with the setting `site`"
         )
     return member
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.wording import action
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.system.troubles import Trouble
@@ -118,8 +119,8 @@ class AccessTokens:
         if days >= WARNING_DAYS:
             return []
         state = f"expires within {WARNING_DAYS} days" if days > 0 else "has expired"
-        remedy = "find it with `nacos-core token list`, give its program a new one, and remove it"
-        return [Trouble("token_expires", f"an access token that is in use {state}: {remedy}")]
+        remedy = t"find it with {action('token list')}, give its program a new one, and remove it"
+        return [Trouble.of("token_expires", t"an access token that is in use {state}: {remedy}")]
 
     def find_displaced(self, name: str, now_ms: int) -> AccessToken | None:
         """Return the expired token that must go to make room for one with this name, if any."""

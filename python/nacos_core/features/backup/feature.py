@@ -7,9 +7,10 @@ from typing import Final
 
 import trio
 
+from nacos_core.common.wording import action
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.backup import api
-from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
+from nacos_core.features.backup.copies import find_paused
 from nacos_core.features.backup.tasks import Backups, make_backups
 from nacos_core.features.cluster.sites.held_work import report_held
 from nacos_core.server.context import Context
@@ -19,10 +20,12 @@ from nacos_core.system.troubles import Trouble
 
 _FOLDER_SECONDS: Final = 5.0
 """A network folder that hangs delays the start of a copy by at most this time."""
-_PAUSED: Final = Trouble(
+_PAUSED: Final = Trouble.of(
     "copy_paused",
-    "this cluster was restored from a backup, so webhooks, scheduled changes, rollouts and backups into the folder of "
-    f"another cluster are paused: if it replaces the original, run `{RESUME_COMMAND}`",
+    (
+        t"this cluster was restored from a backup, so webhooks, scheduled changes, rollouts and backups into the "
+        t"folder of another cluster are paused: if it replaces the original, run {action('cluster resume')}"
+    ),
 )
 
 

@@ -12,6 +12,7 @@ from typing import IO, TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.backups import (
     BACKUP_PIECE_BYTES,
     ENCRYPTED_FORMAT,
@@ -94,7 +95,9 @@ def _read_pieces(file: IO[bytes], description: Description, keys: DataKeys | Non
 def check_key(description: Description, keys: DataKeys | None) -> None:
     """Raise BackupRefused if the backup needs a key that is not one of ``keys``."""
     if description.key_id is not msgspec.UNSET and (keys is None or description.key_id not in keys.ids):
-        raise BackupRefused(f"it is encrypted with the key {description.key_id}: give --data-key-file with this key")
+        raise BackupRefused(
+            t"it is encrypted with the key {description.key_id}: give {Parameter('data_key_file')} with this key"
+        )
 
 
 def read(file: IO[bytes], keys: DataKeys | None = None) -> tuple[Description, bytes]:

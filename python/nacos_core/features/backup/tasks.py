@@ -11,6 +11,7 @@ import msgspec
 import trio
 
 from nacos_core._core import __version__
+from nacos_core.common.wording import Parameter
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.domain.backups import Description
 from nacos_core.errors import NacosCoreError, NotReady, SettingsError
@@ -230,7 +231,7 @@ def make_backups(
     if settings.backup_every is not None and settings.backup_folder is not None:
         schedule = Schedule(settings.backup_every, settings.backup_keep, settings.backup_folder)
     elif settings.backup_every is not None or settings.backup_folder is not None:
-        raise SettingsError("scheduled backups need both --backup-every and --backup-folder")
+        raise SettingsError(t"scheduled backups need both {Parameter('backup_every')} and {Parameter('backup_folder')}")
     return Backups(
         schedule,
         replica=replica,

@@ -11,6 +11,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import StartError
 from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.system.hosts import resolve
@@ -84,7 +85,7 @@ class DnsPort:
         try:
             from nacos_core.features.dns.answers import DnsAnswers
         except ImportError:
-            raise StartError("--dns-port needs nacos-core[dns]") from None
+            raise StartError(t"{Parameter('dns_port')} needs nacos-core[dns]") from None
         self._hub, self._supervisor, self._on_query = hub, supervisor, on_query
         self._client = ""
         """The address of the query that is being answered."""

@@ -8,6 +8,7 @@ import msgspec
 import trio
 
 from nacos_core._core import Log, LogError, LogFailed
+from nacos_core.common.wording import action
 from nacos_core.errors import DiskFull, NacosCoreError, NotReady, SettingsError
 from nacos_core.features.encryption.status import summarize
 from nacos_core.results.cluster import EncryptionStatus
@@ -27,14 +28,16 @@ ENCRYPTED_SEGMENTS_COUNT_MAX: Final = 64
 
 
 _logger = logging.getLogger(__name__)
-_UNUSABLE: Final = Trouble(
+_UNUSABLE: Final = Trouble.of(
     "data_key",
-    "the key file of this member cannot be used, so its next start may fail: `nacos-core key status` names the cause",
+    t"the key file of this member cannot be used, so its next start may fail: {action('key status')} names the cause",
 )
-_STALLED: Final = Trouble(
+_STALLED: Final = Trouble.of(
     "encryption_stalled",
-    "this member cannot encrypt its data that is in plain text or has an old key: `nacos-core key status` names the "
-    "cause",
+    (
+        t"this member cannot encrypt its data that is in plain text or has an old key: {action('key status')} names "
+        t"the cause"
+    ),
 )
 
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 import msgspec
 
 from nacos_core._core import Hub, Reactor
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import StartError
 from nacos_core.limits import FREE_PAIR_TRIES_COUNT, FREE_PORTS, GRPC_PORT_OFFSET, LISTEN_BACKLOG_COUNT
 from nacos_core.system.hosts import Place, resolve
@@ -31,7 +32,7 @@ class Listeners(msgspec.Struct):
     def bind_console(self, host: str, port: int | None) -> None:
         """Add the port of the console, if there is one. Raise ``StartError`` if an address cannot be bound."""
         if port is not None:
-            self.console.extend(_listen(family, port, "--console-port") for family in resolve(host))
+            self.console.extend(_listen(family, port, "console_port") for family in resolve(host))
 
     def close(self) -> None:
         """Close the ports, also where another process has inherited the sockets by a fork."""
@@ -90,12 +91,12 @@ def _bind(families: list[Place], port: int) -> Listeners:
     return listeners
 
 
-def _listen(family: Place, port: int, option: str = "--port") -> socket.socket:
+def _listen(family: Place, port: int, setting: str = "port") -> socket.socket:
     try:
         return open_listener(family, port, LISTEN_BACKLOG_COUNT)
     except OSError as error:
         is_in_use = error.errno == errno.EADDRINUSE
-        remedy = f". Stop the program that uses it, or choose another {option}" if is_in_use else ""
-        failure = StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}")
+        remedy = t". Stop the program that uses it, or choose another {Parameter(setting)}" if is_in_use else ""
+        failure = StartError(t"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}")
         failure.is_port_in_use = is_in_use
         raise failure from None

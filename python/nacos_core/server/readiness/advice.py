@@ -3,9 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-import msgspec
-
-from nacos_core.common.wording import HTTP, Message, action
+from nacos_core.common.wording import Message, action
 from nacos_core.consensus.raft.pending_writes import Observed
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.system.troubles import Trouble
@@ -17,14 +15,10 @@ if TYPE_CHECKING:
 
 def name_promotion(trouble: Trouble, standby_site: str) -> Trouble:
     """Return a trouble of a lost majority with the promotion as a further remedy, if there is a standby site."""
-    return (
-        msgspec.structs.replace(trouble, text=HTTP.render(_add_advice(trouble.text, standby_site)))
-        if standby_site
-        else trouble
-    )
+    return trouble.reword(_add_advice(trouble, standby_site)) if standby_site else trouble
 
 
-def _add_advice(text: str, standby_site: str) -> Message:
+def _add_advice(text: Message, standby_site: str) -> Message:
     command = action("cluster promote", standby_site, force=True)
     return t"{text}; if the primary site has lost its majority, run {command} at a member of {standby_site}"
 

@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.wording import action
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.sites.lags import Lag
 from nacos_core.consensus.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND, SECRET_KIND
@@ -205,22 +206,22 @@ def _troubles_of_sites(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]:
     far = tuple(sorted(each.address for each in facts.others if each.is_far))
     if is_cut_off and facts.is_standby:
         text = (
-            f"the primary site {primary} does not answer, so stored data cannot be changed here: repair the link; if "
-            f"that site is lost, run `nacos-core cluster promote {standby} --force`"
+            t"the primary site {primary} does not answer, so stored data cannot be changed here: repair the link; if "
+            t"that site is lost, run {action('cluster promote', standby, force=True)}"
         )
-        yield Trouble(_PRIMARY_UNREACHABLE, text, far)
+        yield Trouble.of(_PRIMARY_UNREACHABLE, text, far)
     elif is_cut_off and OUTDATED not in facts.reported:
-        text = f"the standby site {standby} does not answer, so it gets no changes: repair the link, or start it"
-        yield Trouble("standby_unreachable", text, far)
+        text = t"the standby site {standby} does not answer, so it gets no changes: repair the link, or start it"
+        yield Trouble.of("standby_unreachable", text, far)
     if facts.is_lagging:
-        text = f"the standby site {standby} lags beyond --standby-lag-seconds: check the link, and its disks"
-        yield Trouble("standby_lags", text)
+        text = t"the standby site {standby} lags beyond --standby-lag-seconds: check the link, and its disks"
+        yield Trouble.of("standby_lags", text)
     if facts.is_moving_votes:
         text = (
-            f"the promotion of the site {primary} has not ended: start its members and repair the link, or go back "
-            f"with `nacos-core cluster promote {standby}`"
+            t"the promotion of the site {primary} has not ended: start its members and repair the link, or go back "
+            t"with {action('cluster promote', standby)}"
         )
-        yield Trouble("promotion_unfinished", text)
+        yield Trouble.of("promotion_unfinished", text)
 
 
 class _Network:
@@ -297,9 +298,10 @@ def _relay(facts: Facts) -> Iterator[Trouble]:
         if peer.report is None:
             continue
         for each in peer.report.troubles:
-            if each not in facts.reported:
-                text, detailed = (it and f"at {peer.address}, {it}" for it in (each.text, each.detailed_text))
-                yield Trouble(each.kind, text, each.members, origin=peer.address, detailed_text=detailed)
+            if all(each.text != own.text for own in facts.reported):
+                detailed = each.detailed_text and f"at {peer.address}, {each.detailed_text}"
+                relayed = Trouble(each.kind, "", each.members, origin=peer.address, detailed_text=detailed)
+                yield relayed.reword(t"at {peer.address}, {each}")
 
 
 def _can_elect(voters: Collection[str], broken: Collection[frozenset[str]], majority: int) -> bool:

@@ -22,8 +22,8 @@ from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import open_server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.client.http.api import AdminApi
-from nacos_core.client.spelling import option
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Parameter, Reader
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.errors import ConfigRefused, OutcomeUnknown
 from nacos_core.formats.content_types import format_of
@@ -58,9 +58,9 @@ async def extract(
     if not plan.current and (missing := await explain_missing(remote, remote.namespace)):
         raise NotFound(missing)
     if plan.left:
-        remedy = f"remove their causes and run this again, or accept them with {option('--skip', 'skip')}"
-        warn(f"{count_of(len(plan.left), 'secret')} cannot be moved: {remedy}")
-    shown = _describe(plan)
+        remedy = t"remove their causes and run this again, or accept them with {Parameter('skip')}"
+        warn(t"{count_of(len(plan.left), 'secret')} cannot be moved: {remedy}")
+    shown = _describe(plan, remote.reader)
     if (confirm and not await ask(confirm, shown)) or is_dry_run:
         return Change("", "checked", shown)
     if not plan.templates:
@@ -70,14 +70,14 @@ async def extract(
     return remote.conclude(shown, applied.change_id or f"apply-{applied.id}")
 
 
-def _describe(plan: _Plan) -> Extraction:
+def _describe(plan: _Plan, reader: Reader) -> Extraction:
     moved = [
         ExtractedSecret(
             each.name, each.is_new, [SecretPlace(*it.key, it.line, it.setting, it.note) for it in each.places]
         )
         for each in plan.proposals
     ]
-    left = [SecretPlace(*each.key, each.line, each.setting, reason=each.obstacle) for each in plan.left]
+    left = [SecretPlace(*each.key, each.line, each.setting, reason=reader.render(each.obstacle)) for each in plan.left]
     return Extraction(moved, left, plan.skipped_count)
 
 

@@ -14,6 +14,7 @@ from nacos_core.client.administration.extraction.fields import find_field, witho
 from nacos_core.client.administration.extraction.names import Settings
 from nacos_core.client.any_server.model import Config
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Message
 from nacos_core.domain.values.misfits import check_places
 from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX, VALUE_BYTES_MAX
 from nacos_core.domain.values.syntaxes import URL_QUERY, URL_USER, Site, Trait, find_traits, read_site
@@ -71,7 +72,7 @@ class Place:
     modifier: str = ""
     note: str = ""
     """A limit for later texts of its value."""
-    obstacle: str = ""
+    obstacle: Message = ""
     """Why it cannot become a reference."""
     is_doubtful: bool = False
     """It has the text of a secret, but its key is harmless."""

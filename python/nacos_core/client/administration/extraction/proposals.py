@@ -8,7 +8,7 @@ from typing import NamedTuple, Self
 
 from nacos_core.client.administration.extraction.names import propose_name
 from nacos_core.client.administration.extraction.places import Place
-from nacos_core.client.spelling import option
+from nacos_core.common.wording import Message, Parameter
 from nacos_core.errors import SettingsError
 
 
@@ -78,8 +78,8 @@ def select(places: list[Place], choice: Choice, existing: dict[str, Reference], 
     # After a run, its options match nothing. Before it, a mistake in them must not move a secret that should stay.
     unused = selector.unused
     if (unused and selector.chosen) or (unused.intersection(choice.only) and proposed):
-        shown = option("--dry-run prints", "dry_run returns")
-        raise SettingsError(f"{min(unused)} matches no secret: use a name or a place as {shown} it")
+        remedy = t"use a name or a place as {Parameter('dry_run', True)} shows it"
+        raise SettingsError(t"{min(unused)} matches no secret: {remedy}")
     return Selection(list(selector.chosen.values()), selector.left, selector.skipped_count)
 
 
@@ -137,14 +137,14 @@ class _Selector:
         is_new = self._existing.get(place.text) != reference
         target = self.chosen.setdefault(reference, Proposal(reference, is_new))
         if is_new and (reference.namespace or reference.name in self._taken):  # it creates only own values
-            rename = option("--rename", "rename")
-            raise SettingsError(f"{rename} cannot give {place.label} the name {target.name}, which is taken")
+            rename = Parameter("rename")
+            raise SettingsError(t"{rename} cannot give {place.label} the name {target.name}, which is taken")
         if target.places and target.places[0].text != place.text:
             raise SettingsError(f"{target.places[0].label} and {place.label} differ: both cannot be {target.name}")
         target.places.append(place)
 
 
-def _explain_doubt(proposal: Proposal, place: Place) -> str:
-    rename = option("--rename GROUP/DATA_ID:LINE=%s", "rename={'GROUP/DATA_ID:LINE': '%s'}") % proposal.name
-    remedy = place.obstacle or f"`{rename}` moves it"
-    return f"it has the text of {proposal.name}, but a harmless key; {remedy}"
+def _explain_doubt(proposal: Proposal, place: Place) -> Message:
+    rename = Parameter("rename", option=f"--rename GROUP/DATA_ID:LINE={proposal.name}")
+    remedy = place.obstacle or t"{rename} moves it"
+    return t"it has the text of {proposal.name}, but a harmless key; {remedy}"

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core.client.administration.git_ignore import Ignored, shorten
-from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.common.wording import Parameter
 from nacos_core.config_folders.folder import SeedFolder, is_file_name, is_notes, is_stray, locate_common, locate_configs
 from nacos_core.domain.config.archive import METADATA_V2
 from nacos_core.errors import SettingsError
@@ -23,8 +23,8 @@ def check_root(root: Path) -> None:
     """Raise ``SettingsError`` for the folder of one namespace, whose configurations would count as those of public."""
     for path in (Path(os.path.abspath(root)), root.resolve()):
         if path.parent.name == "namespaces" and not (path / "namespaces").exists():
-            remedy = f"name {path.parents[1]}, with " + option(f"--namespace {path.name}", f"namespace={path.name!r}")
-            raise SettingsError(f"{root} is the folder of one namespace, and would be taken for public: {remedy}")
+            remedy = t"name {path.parents[1]}, with {Parameter('namespace', path.name)}"
+            raise SettingsError(t"{root} is the folder of one namespace, and would be taken for public: {remedy}")
 
 
 def check_links(folder: SeedFolder) -> None:

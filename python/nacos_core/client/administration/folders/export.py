@@ -19,10 +19,10 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import AccessDenied, NotFound
-from nacos_core.client.spelling import option
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.common.wording import Message, Parameter, action, join
 from nacos_core.config_folders.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
 from nacos_core.config_folders.reading import check_config, check_namespace
 from nacos_core.config_folders.values import SeedValue, ValueKey, write_values
@@ -30,7 +30,7 @@ from nacos_core.domain.config import archive, metadata_yaml
 from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.domain.config.attributes import by_api_name
 from nacos_core.domain.values.references import find_reference
-from nacos_core.errors import ConfigRefused, InvalidParameter
+from nacos_core.errors import ConfigRefused, InvalidParameter, for_python
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import ExportedFolder
 from nacos_core.system.platforms import PLATFORM
@@ -184,17 +184,17 @@ def _refuse_passwords(folder: SeedFolder, read: _Read) -> None:
     ]
     if not (files or values):
         return
-    findings, remedies = [], []
+    findings, remedies = [], list[Message]()
     if files:
         findings.append(name_some(files) + (" at least" if len(files) == _SUSPECTS_COUNT else ""))
         where = "" if read.values else ", at a server of nacos-core,"
-        remedies.append(f"`nacos-core value extract`{where} moves passwords into secrets, which stay on the server")
+        remedies.append(t"{action('value extract')}{where} moves passwords into secrets, which stay on the server")
     if values:
         findings.append(f"the plain values {name_some(values)}")
-        remedies.append("`nacos-core value set NAME --secret` makes a value a secret")
-    remedies.append(f"{option('--reveal', 'reveal=True')} writes them into the folder")
+        remedies.append(t"{action('value set', rest='NAME', secret=True)} makes a value a secret")
+    remedies.append(t"{Parameter('reveal', True)} writes them into the folder")
     why = f"these have passwords, or settings that look like passwords: {'; '.join(findings)}"
-    raise ConfigRefused(f"nothing was written, because {why}. {'; '.join(remedies)}")
+    raise for_python(ConfigRefused(t"nothing was written, because {why}. {join('; ', remedies)}"))
 
 
 def _find_files_with_passwords(folder: SeedFolder, read: _Read) -> Iterator[str]:
@@ -310,7 +310,7 @@ def _write_values(folder: SeedFolder, namespace: str, values: dict[str, SeedValu
     old = {key[1]: each for key, each in folder.seeds.values.items() if key[0] == namespace}
     new = values if prunes else old | values
     for name in sorted(new.keys() - values.keys()):
-        warn(f"the value {namespace}/{name} is only in the folder: {option('--prune', 'prune=True')} deletes it")
+        warn(t"the value {namespace}/{name} is only in the folder: {Parameter('prune', True)} deletes it")
     if new != old:
         _write(folder.value_paths.get(namespace, locate_values(folder.path, namespace)), "".join(write_values(new)))
 
@@ -346,8 +346,8 @@ def _choose_kept(folder: SeedFolder, surplus: dict[Key, Path], *, prunes: bool) 
     kept, ignored = [], Ignored(folder.path)
     for key, path in sorted(surplus.items()):
         if not prunes or ignored.find_source(path):  # Git could not bring an ignored file back
-            remedy = "Git ignores its file, so it stays" if prunes else f"{option('--prune', 'prune=True')} deletes it"
-            warn(f"{'/'.join(key)} is only in the folder: {remedy}")
+            remedy = "Git ignores its file, so it stays" if prunes else t"{Parameter('prune', True)} deletes it"
+            warn(t"{'/'.join(key)} is only in the folder: {remedy}")
             kept.append(key)
     return kept
 

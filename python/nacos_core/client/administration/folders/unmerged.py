@@ -10,6 +10,7 @@ from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
+from nacos_core.common.wording import HTTP, PYTHON, Reader, action
 from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.errors import SettingsError
 from nacos_core.results.cluster import ComparedChange
@@ -36,18 +37,18 @@ async def write(
             await (missing if each.now == "differs" else conflicts).fetch(admin, path, each)
     missing.check()
     conflicts.check()
-    is_written, advice = missing.write(), []
+    is_written, advice, reader = missing.write(), [], admin.reader
     if not missing.is_empty:
         exports.write(root, exports.Notes(dict.fromkeys(missing.namespaces, position)))
-        advice.append(f"{missing.describe()}. Check them with `nacos-core config plan {root}`")
-        advice += missing.explain_secrets("Set these secrets first")
+        advice.append(f"{missing.describe()}. Check them with {reader.mention(action('config plan', str(root)))}")
+        advice += missing.explain_secrets("Set these secrets first", reader)
     if not conflicts.is_empty:
         is_written &= conflicts.write()
         advice.append(
             f"{conflicts.describe()}, changed on both sides. Applying them reverts newer changes: "
-            f"compare with `nacos-core config plan {conflicts.root}`"
+            f"compare with {reader.mention(action('config plan', str(conflicts.root)))}"
         )
-        advice += conflicts.explain_secrets("Only to revert the newer secrets, run these commands")
+        advice += conflicts.explain_secrets("Only to revert the newer secrets, run these commands", reader)
     return advice, is_written
 
 
@@ -107,9 +108,10 @@ class _Folder:
         values = f" and {len(self._values)} values" if self._values else ""
         return f"{self.root}: {len(self._configs)} configurations{values}"
 
-    def explain_secrets(self, purpose: str) -> list[str]:
+    def explain_secrets(self, purpose: str, reader: Reader) -> list[str]:
+        shell = HTTP if reader is PYTHON else reader  # only a shell reads a file into a command
         commands = [
-            f"  {describe_setting(*key)} --keep-line-break < {shlex.quote(str(path))}"
+            f"  {shell.spell_action(describe_setting(*key))} --keep-line-break < {shlex.quote(str(path))}"
             for key, path in self._secret_files.items()
         ]
         return [f"{purpose}, and then delete {self._secrets_root}:", *commands] if commands else []

@@ -14,6 +14,7 @@ from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
+from nacos_core.common.wording import HTTP
 from nacos_core.config_folders.folder import SeedFolder, locate_values
 from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.formats.content_types import format_of
@@ -191,12 +192,13 @@ async def _preview(admin: AdminApi, plan: ValuePlan, namespace: str, config: Con
 
 def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey, list[str]]) -> Iterator[str]:
     for key in plan.missing_secrets:
-        yield f"the secret {'/'.join(key)} is missing: `{describe_setting(*key)}`"
+        yield f"the secret {'/'.join(key)} is missing: {HTTP.render(describe_setting(*key))}"
     for key, users in sorted(missing.items()):
         if key in plan.missing_secrets:
             continue
         if all(each.startswith(f"{key[0]}/") for each in users):
-            remedy = f"add it to {locate_values(folder.path, key[0])}, or for a secret: `{describe_setting(*key)}`"
+            setting = HTTP.render(describe_setting(*key))
+            remedy = f"add it to {locate_values(folder.path, key[0])}, or for a secret: {setting}"
         else:
             remedy = f"{key[0]} must have it and share it, with sharedWith or `nacos-core value share`"
         yield f"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"

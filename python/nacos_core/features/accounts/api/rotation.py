@@ -1,11 +1,13 @@
 """Endpoints that change passwords and the key of tokens with an overlap, and show who uses them. Nacos has none."""
 
+from collections.abc import Sequence
 from typing import Final, cast, get_args
 
 import msgspec
 import trio
 
 from nacos_core.common.client_names import name_client
+from nacos_core.common.wording import Message, action
 from nacos_core.consensus.membership.topics import json_topic_without_question
 from nacos_core.domain.accounts import ADMINISTRATOR, OVERLAP_SECONDS, OVERLAP_SECONDS_MAX
 from nacos_core.errors import InvalidParameter
@@ -113,7 +115,7 @@ async def report_logins(call: Call, asked: ListedLogins) -> LoginReport:
     return msgspec.structs.replace(build_report(overlaps, parts, answers.missing), warnings=warnings)
 
 
-async def warn_of_cut_off(context: Context, draft: Draft) -> list[str]:
+async def warn_of_cut_off(context: Context, draft: Draft) -> Sequence[Message]:
     """Return the warnings of a new password. They follow the change, so that no silent member delays it."""
     user = next((it.user for it in draft.commands if isinstance(it, SetPassword | SetAdministratorPassword)), "")
     if not user or not may_read_all(context, draft.request):
@@ -126,7 +128,7 @@ async def warn_of_cut_off(context: Context, draft: Draft) -> list[str]:
             if it.is_active:
                 warnings.append(f"cut off {name_client(it.application, it.addresses, it.user)}: {it.text}")
         return [*warnings, *(f"further clients may be cut off: {each}" for each in found.unknown)]
-    return [*warnings, "clients may be cut off: `nacos-core status` names them"]
+    return [*warnings, t"clients may be cut off: {action('status')} names them"]
 
 
 def tell_latest_expiry(context: Context, _: None) -> int:

@@ -15,6 +15,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.attempts import CheckedPasswords
 from nacos_core.features.accounts.external import LDAP, roles_for, user_name
@@ -69,14 +70,16 @@ class Directory:
         try:
             import ldap  # noqa: F401 - so that a missing library is reported at the start
         except ImportError:
-            raise SettingsError("--ldap-url needs nacos-core[ldap]") from None
+            raise SettingsError(t"{Parameter('ldap_url')} needs nacos-core[ldap]") from None
         if not has_interpreter():
-            raise SettingsError("--ldap-url needs a Python interpreter, which checks each login in a process")
+            raise SettingsError(
+                t"{Parameter('ldap_url')} needs a Python interpreter, which checks each login in a process"
+            )
         if settings.ldap_ca_file is not None:
             try:
                 ssl.create_default_context(cafile=settings.ldap_ca_file)
             except OSError as error:
-                raise SettingsError(f"--ldap-ca-file {settings.ldap_ca_file}: {error}") from None
+                raise SettingsError(t"{Parameter('ldap_ca_file', str(settings.ldap_ca_file))}: {error}") from None
         self._settings = settings
         self._program = HelperProgram("nacos_core.features.accounts.tasks.ldap_process", "the check of a login")
         self._nursery = nursery

@@ -12,6 +12,7 @@ import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import NotText
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.accounts.external import OIDC, roles_for, user_name
 from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
@@ -76,7 +77,7 @@ class Provider:
         try:
             import authlib.oidc.core  # noqa: F401 - so that a missing library is reported at the start
         except ImportError:
-            raise SettingsError("--oidc-issuer needs nacos-core[oidc]") from None
+            raise SettingsError(t"{Parameter('oidc_issuer')} needs nacos-core[oidc]") from None
         self._issuer = settings.oidc_issuer.rstrip("/")
         self._client_id = settings.oidc_client_id
         self._client_secret = settings.oidc_client_secret or ""
@@ -87,7 +88,7 @@ class Provider:
         try:
             self._tls = trusting(settings.oidc_ca_file)
         except (OSError, NotText) as error:
-            raise SettingsError(f"--oidc-ca-file {settings.oidc_ca_file}: {error}") from None
+            raise SettingsError(t"{Parameter('oidc_ca_file', str(settings.oidc_ca_file))}: {error}") from None
         self._metadata: Metadata | None = None
         self._known_until = 0.0
 

@@ -8,6 +8,7 @@ from typing import Final
 import trio
 
 from nacos_core import limits
+from nacos_core.common.wording import HTTP, Parameter
 from nacos_core.consensus.membership.topics import json_topic_without_question
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.features.accounts.exposure import NoteRun, ReplaceExposedKey
@@ -24,10 +25,13 @@ GRACE_SECONDS: Final = 600.0
 _INTERVAL_SECONDS: Final = 10.0
 _START_SECONDS: Final = 2.0
 """A member without a leader must start too."""
-_CHOICES: Final = "start with --auth on, or with --auth off to let anybody read and change everything"
+_CHOICES: Final = (
+    t"start with {Parameter('auth', True, '--auth on')}, or with {Parameter('auth', False, '--auth off')} to let "
+    t"anybody read and change everything"
+)
 _FORGOTTEN: Final = (
     "this member runs without --auth, but its cluster has authentication. It refuses clients, at the latest after "
-    f"{GRACE_SECONDS / 60:.0f} minutes: {_CHOICES}"
+    f"{GRACE_SECONDS / 60:.0f} minutes: {HTTP.render(_CHOICES)}"
 )
 
 _logger = logging.getLogger(__name__)
@@ -66,7 +70,7 @@ class Protection:
                 _logger.error(_FORGOTTEN)
                 self._refuses_at, self._is_refusing = trio.current_time(), True
         elif is_protected:
-            raise StartError(f"the data in {self._host.storage.place} has run with authentication: {_CHOICES}")
+            raise StartError(t"the data in {self._host.storage.place} has run with authentication: {_CHOICES}")
 
     async def start(self) -> None:
         """Record this run, and keep doing so."""

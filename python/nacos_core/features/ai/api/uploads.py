@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 import trio
 
+from nacos_core.common.wording import action
 from nacos_core.domain.ai import archives, private_files
 from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
@@ -87,7 +88,7 @@ def _check_secrets(files: Files) -> None:
     """Refuse credentials. The answer to an upload is only a name, so it could not report a skipped file."""
     if paths := [path for path, content in files.items() if private_files.is_secret(path, content)]:
         text = f"the archive has {', '.join(paths[:5])}, which may hold secrets that every reader would get"
-        raise Refused(Reason.INVALID, f"{text}: pack it without them, or use `nacos-core ai publish`")
+        raise Refused(Reason.INVALID, t"{text}: pack it without them, or use {action('ai publish')}")
 
 
 def _add(kind: PackageKind, asked: Upload, package: _Package, before: Resource, actor: Actor) -> Resource:

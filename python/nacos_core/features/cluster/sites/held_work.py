@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.wording import action
 from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.changes.store.state import ChangeStore
@@ -35,8 +36,8 @@ def report_held(state: StateMachine) -> list[Trouble]:
         return []
     more = f" and {len(held) - _NAMED_COUNT_MAX} more" if len(held) > _NAMED_COUNT_MAX else ""
     text = (
-        "a forced promotion holds work that may have been cancelled at the former primary "
-        f"({', '.join(held[:_NAMED_COUNT_MAX])}{more}): see `nacos-core changes --open`, withdraw or undo the "
-        "unwanted changes, and run `nacos-core cluster resume`"
+        t"a forced promotion holds work that may have been cancelled at the former primary "
+        t"({', '.join(held[:_NAMED_COUNT_MAX])}{more}): see {action('changes', open=True)}, withdraw or undo the "
+        t"unwanted changes, and run {action('cluster resume')}"
     )
-    return [Trouble("work_held", text)]
+    return [Trouble.of("work_held", text)]

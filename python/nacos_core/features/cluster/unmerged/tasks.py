@@ -11,6 +11,7 @@ import trio
 from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.common.names import Key
+from nacos_core.common.wording import action
 from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.consensus.raft.eras import Divergence, Takeover, era_of, find_divergence
 from nacos_core.errors import NacosCoreError
@@ -27,10 +28,13 @@ _logger = logging.getLogger(__name__)
 
 _LOGGED_COUNT: Final = 100
 """Changes that a removed member names in its log, because it refuses logins."""
-_TROUBLE: Final = Trouble(
+_TROUBLE: Final = Trouble.of(
     "unmerged_changes",
-    "changes from before a forced promotion are missing in the cluster, and this member has kept them: list them with "
-    "`nacos-core cluster unmerged`, apply those that are still needed, and end this trouble with --dismiss",
+    (
+        t"changes from before a forced promotion are missing in the cluster, and this member has kept them: list them "
+        t"with {action('cluster unmerged')}, apply those that are still needed, and end this trouble with "
+        t"{action('cluster unmerged', dismiss=True)}"
+    ),
 )
 _TROUBLE_OF_REMOVED: Final = Trouble(
     "unmerged_changes",

@@ -6,8 +6,8 @@ from typing import Final, Unpack
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
-from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.attributes import ATTRIBUTES
@@ -142,7 +142,7 @@ async def foresee_changes(call: Call, asked: ForeseenApply) -> Forecast:
     refusal = _hide_usage(call, command, found.obstacle)
     if asked.is_checked:
         raise refusal
-    return found.show(str(refusal))
+    return found.show(refusal)
 
 
 class ApplyInSteps(Apply):
@@ -320,7 +320,5 @@ async def _refuse_conflicts(call: Call, command: ApplyChanges) -> None:
     if names := [*command.find_outdated_values(call.context.state), *filter(None, compared)]:
         more = f" and {len(names) - _NAMED_CONFLICTS_COUNT} more" if len(names) > _NAMED_CONFLICTS_COUNT else ""
         changed = f"{', '.join(names[:_NAMED_CONFLICTS_COUNT])}{more}"
-        error = RequestError(
-            409, CONFLICT, f"nothing was applied, because this has changed since it was read: {changed}"
-        )
-        raise with_reason(error, "changed", names=changed)
+        text = f"nothing was applied, because this has changed since it was read: {changed}"
+        raise RequestError(409, CONFLICT, refusal("changed", text, names=changed))

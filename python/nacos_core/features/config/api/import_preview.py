@@ -6,7 +6,7 @@ from typing import Final, Literal
 import msgspec
 import trio
 
-from nacos_core.common.reasons import read_reason
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive import ArchiveRefused
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
@@ -47,8 +47,8 @@ class ImportedConfig(msgspec.Struct, rename="camel"):
     """The new content of a changed configuration; null for the last ones if they are large."""
     hidden: tuple[str, str] | None = None
     """The current and the new content with masks, if they have secrets."""
-    coded_reason: str = ""
-    """The reason as in the header `Nacos-Reason`, if it has a code."""
+    diagnostic: Diagnostic | None = None
+    """The reason as data."""
     differences: list[str] = []
     """What changes: `content`, `type`, and the names of attributes."""
 
@@ -108,7 +108,9 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             refusals.append(str(lost))
             return
         if why := _check_values(call, command):
-            found.append(ImportedConfig(each.group, each.data_id, "refused", str(why), coded_reason=read_reason(why)))
+            found.append(
+                ImportedConfig(each.group, each.data_id, "refused", str(why), diagnostic=to_diagnostic(why, "error"))
+            )
             refusals.append(str(why))
             return
         current = configs.get(*key)

@@ -7,7 +7,8 @@ import msgspec
 import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.common.meetings import Meeting, list_warnings
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.names import Key
 from nacos_core.domain.config.attributes import IS_TEMPLATE
 from nacos_core.domain.config.rules import read_message
@@ -115,11 +116,11 @@ class _Change:
             raise refuse_absent(self._config)
         edited = await self._edit(start, start.version)
         objections = list_objections(self._config, edited.warnings)
-        warnings = [KeyWarning.of(it) for it in edited.warnings if self._is_dry_run or it.severity != "objection"]
-        texts, edits = [each.text for each in warnings], _merge_edits(start, edited)
+        warnings = [each for each in edited.warnings if self._is_dry_run or each.severity != "objection"]
+        edits = _merge_edits(start, edited)
         if self._has_values:  # on another base, its edits alone would not make a template
             edits = ()
-        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, list(texts))
+        answer = KeysChanged("", "unchanged", edited.changes, edited.difference, [])
         command = self._build_command(start, start.version, edited.content)
         options = WriteOptions(plan=self._wanted.plan, key_edits=edits, known_objections=objections)
         options["skips_unchanged"] = True
@@ -130,15 +131,14 @@ class _Change:
                 return None
             raise hide_usage(config_reader(self._context, self._call.request), self._config[0], error) from None
         if isinstance(found, Submitted):
-            return _add_warnings(found.with_warnings(texts), warnings)
+            return _add_warnings(found, warnings)
         if isinstance(found, Findings):
             if is_forecast(self._call.request):
                 return found
             if self._find_start() != start:
                 return None
             answer.meetings, answer.objections = found.meetings, found.objections
-            answer.warnings += list_warnings(found.meetings)
-        answer.coded_warnings = _code_warnings(answer.warnings, warnings, answer.meetings)
+        answer.set_diagnostics([*warnings, *list_conflicts(answer.meetings), *map(to_diagnostic, answer.warnings)])
         return answer
 
     def _find_start(self) -> Start:
@@ -230,14 +230,8 @@ def _merge_edits(start: Start, edited: EditedKeys) -> tuple[KeyEdit, ...]:
     return merged
 
 
-def _code_warnings(texts: list[str], own: list[KeyWarning], meetings: list[Meeting]) -> list[KeyWarning]:
-    """Return the warnings about the keys, and then those that the steps of the write have added as texts."""
-    met = {it.text: KeyWarning("meeting", it.text, arguments={"id": it.id, "effect": it.effect}) for it in meetings}
-    return [*own, *(met.get(each) or KeyWarning("other", each) for each in texts[len(own) :])]
-
-
-def _add_warnings(submitted: Submitted, own: list[KeyWarning]) -> Submitted:
-    if texts := submitted.data.get("warnings"):
-        meetings = msgspec.convert(submitted.data.get("meetings", []), list[Meeting])
-        submitted.data["codedWarnings"] = msgspec.to_builtins(_code_warnings(texts, own, meetings))
+def _add_warnings(submitted: Submitted, own: list[Diagnostic]) -> Submitted:
+    submitted = submitted.with_warnings(own)
+    if submitted.warnings:
+        submitted.details["codedWarnings"] = list(map(KeyWarning.of, submitted.warnings))
     return submitted

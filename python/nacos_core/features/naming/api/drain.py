@@ -5,6 +5,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import action
 from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.errors import Denied
 from nacos_core.features.naming.api.parameters import (
@@ -136,8 +137,8 @@ def _conclude(call: Call, asked: DrainedAddress, report: DrainReport) -> None:
         why = "the user may not write them, or it has registered there since"
         report.problems.append(f"it still serves in {_name_services(call, missed)}: {why}")
     elif others:
-        remedy = f"`nacos-core naming drain {name}` covers all its services"
-        report.warnings.append(f"{name} still serves in {_name_services(call, others)}: {remedy}")
+        remedy = t"{action('naming drain', name)} covers all its services"
+        report.warn(t"{name} still serves in {_name_services(call, others)}: {remedy}")
     if report.problems:
         report.detail = f"it is not known to be safe to stop {name}: {'; '.join(report.problems)}"
     else:

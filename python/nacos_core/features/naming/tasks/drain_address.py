@@ -38,7 +38,7 @@ def join(reports: Sequence[DrainReport]) -> DrainReport:
     """Return one report. Its counts are those of subscriptions; ``waiting`` has each subscriber once."""
     return DrainReport(
         problems=_unite(each.problems for each in reports),
-        warnings=_unite(each.warnings for each in reports),
+        diagnostics=list({str(it): it for each in reports for it in each.diagnostics}.values()),
         acknowledged_count=sum(each.acknowledged_count for each in reports),
         waiting_count=sum(each.waiting_count for each in reports),
         waiting=_unite(each.waiting for each in reports)[:NAMED_COUNT_MAX],

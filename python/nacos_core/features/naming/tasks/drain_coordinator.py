@@ -9,6 +9,7 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, NAMED_COUNT_MAX
 from nacos_core.features.naming.commands import RegisterPersistent
 from nacos_core.features.naming.tasks.drain_files import add_files
@@ -29,7 +30,8 @@ _EMPTY_LIST: Final = (
     "calling this one"
 )
 _POLLS: Final = (
-    "a client without a subscription has lately read the list: wait for its next poll with --wait-for-caches"
+    t"a client without a subscription has lately read the list: wait for its next poll with "
+    t"{Parameter('cache_seconds', option='--wait-for-caches')}"
 )
 _CLOCKS: Final = (
     "the clocks of the members differ by {:.1f} s, so a client that changes its member may ignore new lists"
@@ -70,7 +72,7 @@ class Drain:
         finally:
             drains.coordinated.pop(self._question.drain, None)
         if cache_seconds is None and not self._has_java and any(each.has_polls for each in self._answers.values()):
-            report.warnings.append(_POLLS)
+            report.warn(_POLLS)
         return report
 
     async def _wait(self, timeout_seconds: float, given_seconds: float | None) -> DrainReport:
@@ -170,7 +172,7 @@ class Drain:
         _add_subscribers(report, self._answers)
         add_files(report, {member: each.files for member, each in self._answers.items()})
         del report.waiting[NAMED_COUNT_MAX:]
-        report.warnings += self._list_warnings()
+        report.warn(*self._list_warnings())
         return report
 
     def _list_warnings(self) -> list[str]:

@@ -59,7 +59,7 @@ def add_files(report: DrainReport, by_member: Mapping[str, list[FollowedFile]]) 
     holding = [each for each in _keep_latest(by_member) if each.file.may_have_address]
     waiting = [_describe(*each) for each in holding if not _is_abandoned(each.file)]
     if len(waiting) < len(holding):
-        report.warnings.append(_ABANDONED)
+        report.warn(_ABANDONED)
     if waiting:
         report.problems.append(f"files of `sync` that may still have the address: {len(waiting)}")
         report.waiting_count += len(waiting)

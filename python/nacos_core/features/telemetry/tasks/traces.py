@@ -16,6 +16,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Parameter
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.server.routes import Routes
 from nacos_core.system.clock import wall_nanoseconds
@@ -29,7 +30,7 @@ try:
     from opentelemetry.sdk.trace.export import BatchSpanProcessor
     from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 except ImportError:
-    raise StartError("--otlp-endpoint needs nacos-core[otel]") from None
+    raise StartError(t"{Parameter('otlp_endpoint')} needs nacos-core[otel]") from None
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest, Hub

@@ -7,7 +7,8 @@ from weakref import WeakKeyDictionary
 
 import trio
 
-from nacos_core.common.meetings import list_warnings
+from nacos_core.common.diagnostics import Diagnostic
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.changes.review.api.base_guard import find_bases
@@ -115,7 +116,7 @@ class Forecaster:
             before.add(items.add(self._state, write.command))
             items.is_indirect |= write.label is not None
 
-    async def warn(self, draft: Draft) -> list[str]:
+    async def warn(self, draft: Draft) -> list[Diagnostic]:
         """Give a receipt its meetings, and return their warnings."""
         items, before = self._watched.pop(draft)
         coming = [each for each in draft.commands if isinstance(each, WithGray | StartChangeRollout)]
@@ -127,7 +128,7 @@ class Forecaster:
         intent = Intent(items, coming, before=before, was_unchanged=not draft.changes)
         forecast = await self._tell(draft.request, intent, draft.wait_seconds / 2)
         draft.meetings = [each for each in forecast.meetings if each.id not in draft.changes]
-        return list_warnings(draft.meetings)
+        return list_conflicts(draft.meetings)
 
     async def _tell(self, request: Request, intent: Intent, wait_seconds: float) -> Forecast:
         found, verdicts = foresee(self._state, intent), dict[int, bool]()

@@ -9,9 +9,10 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.common.meetings import Meeting, list_warnings
+from nacos_core.common.diagnostics import refusal
+from nacos_core.common.meetings import Meeting, list_conflicts
 from nacos_core.common.names import Key
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.wording import Message, action, join
 from nacos_core.errors import CommandRefused, ConfigRefused, Denied, NothingChanges
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -115,8 +116,8 @@ class ReviewGate:
         if isinstance(command, RemoveNamespace):
             raise ConfigRefused(explain_protection(namespace, command))
         if context.authenticator is None:
-            remedy = f"or run `nacos-core namespace unprotect {namespace}`"
-            raise ConfigRefused(f"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
+            remedy = t"or run {action('namespace unprotect', namespace)}"
+            raise ConfigRefused(t"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
         raise _need_review(namespace, command)
 
     def _override(
@@ -147,7 +148,7 @@ class ReviewGate:
         findings.is_unchanged, findings.meetings = forecast.is_unchanged, forecast.meetings
         findings.objections += forecast.objections
         if forecast.is_unchanged and not wish.id:  # an existing request may still get another message or stage
-            raise with_reason(NothingChanges(_explain_nothing(forecast)), "unchanged")
+            raise NothingChanges(refusal("unchanged", _explain_nothing(forecast)))
         bases: list[Base] = []
         await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
         keyed = list_keyed(writes)
@@ -192,14 +193,14 @@ class ReviewGate:
     def _build_answer(self, id: int, stage: str, meetings: list[Meeting], warnings: list[str]) -> Submitted:
         change_id = self._context.state[ChangeStore].find_id(f"request-{id}")
         if stage == "draft":
-            news = f"{change_id} is a draft; `nacos-core changes submit {change_id}` asks for its review"
+            news = t"{change_id} is a draft; {action('changes submit', change_id)} asks for its review"
         elif stage == "scheduled":
-            news = f"{change_id} is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
+            news = t"{change_id} is scheduled; {action('changes withdraw', change_id)} cancels it"
         else:
-            news = f"{change_id} waits for a second person: `nacos-core changes show {change_id}`"
-        saved, warnings = self._reviews.get(id), shorten([*list_warnings(meetings), *warnings])
-        notes = "".join(f" ({text})" for text in (*_describe_time(saved.at_ms if saved else 0, meetings), *warnings))
-        return Submitted.of(id, stage, change_id, news + notes, warnings, meetings)
+            news = t"{change_id} waits for a second person: {action('changes show', change_id)}"
+        saved, all_warnings = self._reviews.get(id), shorten([*list_conflicts(meetings), *warnings])
+        notes = "".join(f" ({text})" for text in _describe_time(saved.at_ms if saved else 0, meetings))
+        return Submitted.of(id, stage, change_id, t"{news}{notes}", meetings).with_warnings(all_warnings)
 
     async def _check_later(self, wish: Wish, changes: list[Command], keyed: tuple[Keyed, ...]) -> None:
         """Refuse whole contents that would outdate a later change of keys."""
@@ -220,13 +221,13 @@ class ReviewGate:
 
 
 def _need_review(namespace: str, command: Command) -> ReviewNeeded:
-    return with_reason(ReviewNeeded(explain_protection(namespace, command)), "protected", namespace=namespace)
+    return ReviewNeeded(refusal("protected", explain_protection(namespace, command), namespace=namespace))
 
 
-def _explain_nothing(forecast: Forecast) -> str:
+def _explain_nothing(forecast: Forecast) -> Message:
     if earlier := [each.id for each in forecast.meetings if each.effect == "repeats"]:
         return f"{NOTHING_TO_REVIEW} after {earlier[-1]}. If that is cancelled, repeat this write"
-    return ". ".join((NOTHING_TO_REVIEW, *list_warnings(forecast.meetings)))
+    return join(". ", (NOTHING_TO_REVIEW, *list_conflicts(forecast.meetings)))
 
 
 def _describe_time(at_ms: int, meetings: list[Meeting]) -> list[str]:
@@ -276,6 +277,6 @@ def check_not_early(context: Context, at_ms: int) -> None:
     is_doubted = clock() - clock.schedule_ms() > TROUBLE_MS_MIN
     if is_doubted and clock.schedule_ms() < at_ms <= clock():
         raise ConfigRefused(
-            "a clock was ahead or has jumped, so this request might be applied before its time: follow the advice of "
-            "`nacos-core doctor`, or approve it again in 10 minutes"
+            t"a clock was ahead or has jumped, so this request might be applied before its time: follow the advice of "
+            t"{action('doctor')}, or approve it again in 10 minutes"
         )

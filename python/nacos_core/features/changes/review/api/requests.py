@@ -5,7 +5,7 @@ from typing import Final, get_args
 
 import msgspec
 
-from nacos_core.common.reasons import keep_reason
+from nacos_core.common.wording import Parameter
 from nacos_core.domain.config.rules import read_message
 from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
@@ -196,7 +196,8 @@ async def _check_rollbacks(call: Call, request: Request, commands: list[Command]
     for each in commands:
         event = state.hub.configs.history_event(each.event_id) if isinstance(each, RollbackConfig) else None
         if event is not None and (suspect := find_suspect(state, event, may_read=True)):
-            remedy = f"repeat the rollback with --no-values --request {_id_of(call, request)}"
+            into = Parameter("request", _id_of(call, request))
+            remedy = t"repeat the rollback with {Parameter('values', False)} and {into}"
             await call.compute(len(event.config.content), suspect.check, remedy)
 
 
@@ -254,7 +255,7 @@ async def _check_later(call: Call, request: Request) -> None:
         try:
             await call.context.own(KeyFollower).check_later(request)
         except CommandRefused as error:
-            raise RequestError(409, CONFLICT, str(error)) from None
+            raise RequestError(409, CONFLICT, error) from None
 
 
 class Closing(Parameters):
@@ -303,10 +304,10 @@ def _when_decided(call: Call, request: Request, record: Callable[[Result], None]
             namespace = request.namespaces[0] if len(request.namespaces) == 1 else ANY
             return hide_usage(config_reader(call.context, call.request), namespace, error)
         if isinstance(error, CasMismatch):
-            remedy = f"{request.author} must repeat its operation with --request {_id_of(call, request)}"
-            return RequestError(409, CONFLICT, f"the base of {_id_of(call, request)} has changed: {remedy}")
+            remedy = t"{request.author} must repeat its operation with {Parameter('request', _id_of(call, request))}"
+            return RequestError(409, CONFLICT, t"the base of {_id_of(call, request)} has changed: {remedy}")
         if isinstance(error, CommandRefused):
-            return keep_reason(error, RequestError(409, CONFLICT, str(error)))
+            return RequestError(409, CONFLICT, error)
         return error
 
     return call.when_done(show, explain)

@@ -1,5 +1,6 @@
 """The endpoint that releases the work which waits after a restore or a forced promotion."""
 
+from nacos_core.common.wording import action, join
 from nacos_core.errors import CommandRefused
 from nacos_core.features.changes.review.api.later_rights import (
     find_author_obstacle,
@@ -39,8 +40,8 @@ async def resume_copy(call: Call) -> str:
         except CommandRefused as error:
             refusals.append(f"{state[ChangeStore].find_id(each.name)} stays held: {error}")
     if refusals:
-        remedy = "Renew, approve, schedule or withdraw each with `nacos-core changes`. Nothing else is held"
-        raise RequestError(409, CONFLICT, ". ".join((*refusals, remedy)))
+        remedy = t"Renew, approve, schedule or withdraw each with {action('changes')}. Nothing else is held"
+        raise RequestError(409, CONFLICT, join(". ", (*refusals, remedy)))
     return "ok"
 
 

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple, cast
 
 import msgspec
 
-from nacos_core.common.reasons import with_reason
+from nacos_core.common.diagnostics import refusal
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, Denied
 from nacos_core.features.changes.review.api.base_guard import find_bases
@@ -92,7 +92,7 @@ def check_time(context: Context, at_ms: int | None) -> None:
     if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
         rule = f"must be in the future, within a year: it is {timestamp(context.log_clock.agreed_ms())} now"
         shown = timestamp(at_ms) if 0 < at_ms < _DATE_MS_MAX else f"{at_ms} (milliseconds since 1970)"
-        raise with_reason(ConfigRefused(f"the time {shown} {rule}"), "time-unfit")
+        raise ConfigRefused(refusal("time-unfit", f"the time {shown} {rule}"))
 
 
 def require_message(terms: Mapping[str, str], meaning: str) -> str:

@@ -1,8 +1,9 @@
 """Turns a plan into the command that starts its rollout. This is the step of the stage ``rollout``."""
 
-from nacos_core.common.meetings import list_warnings
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.common.wording import join
 from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import NothingChanges
@@ -34,7 +35,7 @@ async def start_planned(context: Context, write: Write) -> None:
     is_later = bool(read_terms(request).get("reviewAt"))
     if not is_later and findings.is_unchanged:
         why = "there is nothing to roll out: everything is as this change would leave it"
-        raise NothingChanges(". ".join((why, *list_warnings(findings.meetings))))
+        raise NothingChanges(join(". ", (why, *list_conflicts(findings.meetings))))
     if wants_review(request) and not is_later:
         command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal
     keys = _list_keys(context, apply, is_later=is_later)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import msgspec
 
+from nacos_core.common.wording import Parts
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -25,7 +26,7 @@ class Health(msgspec.Struct, omit_defaults=True):
     """The troubles of the node and its cluster, the worst first."""
 
 
-class ShownTrouble(msgspec.Struct):
+class ShownTrouble(msgspec.Struct, rename="camel"):
     """A fault of the node or its cluster."""
 
     kind: str
@@ -35,6 +36,8 @@ class ShownTrouble(msgspec.Struct):
     """Addresses of the members that the text names."""
     origin: str
     """Address of the member that has reported it; empty for the node that answers."""
+    text_parts: Parts = ()
+    """The text with its actions as data; empty if it names none."""
 
 
 @endpoint(GET("/health", "/health/ready"), access="open", content="bare", statuses=(503,))
@@ -58,7 +61,8 @@ def list_troubles(call: Call) -> list[ShownTrouble]:
     """Return the troubles of this node and its cluster, the worst first."""
     troubles = _list_public(call.context) if call.context.settings.auth else call.context.standing.troubles()
     return [
-        ShownTrouble(each.kind, each.detailed_text or each.text, list(each.members), each.origin) for each in troubles
+        ShownTrouble(each.kind, each.detailed_text or each.text, list(each.members), each.origin, each.text_parts)
+        for each in troubles
     ]
 
 

@@ -4,6 +4,7 @@ from typing import Final
 
 import trio
 
+from nacos_core.common.wording import action
 from nacos_core.consensus.peers.secrets import Secrets, identify
 from nacos_core.features.cluster.members.secret_status import RETIRE_TOPIC, STATUS_TOPIC
 from nacos_core.results.cluster import MemberSecret
@@ -11,10 +12,12 @@ from nacos_core.server.feature import Host
 from nacos_core.system.clock import timestamp
 from nacos_core.system.troubles import Trouble
 
-_ENDS: Final = Trouble(
+_ENDS: Final = Trouble.of(
     "old_secret_ends",
-    "the old cluster secret will expire, which cuts off members without the new one: see `nacos-core cluster secret "
-    "status`, then run `nacos-core cluster secret retire`",
+    (
+        t"the old cluster secret will expire, which cuts off members without the new one: see "
+        t"{action('cluster secret status')}, then run {action('cluster secret retire')}"
+    ),
 )
 
 
