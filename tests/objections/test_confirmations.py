@@ -1,6 +1,7 @@
 """Who meets objections, and what a confirmation does not do."""
 
 import zipfile
+from functools import partial
 
 import pytest
 
@@ -145,6 +146,10 @@ def test_promotion_of_a_password_needs_a_confirmation(server, client):
     client.config.set("db.yaml", "host: b\n")
     assert codes_of(lambda: client.config.promote("db.yaml", ["password"], source="dev")) == ["plain-secret"]
     assert client.config.promote("db.yaml", ["host"], source="dev").state == "done"
+    client.config.set("db.yaml", "host: c\n", at=TOMORROW)
+    promote = partial(client.config.promote, "db.yaml", ["password"], source="dev")
+    assert codes_of(promote) == ["ends-change", "plain-secret"]
+    assert promote(force=["ends-change", "plain-secret"]).state == "done"
 
 
 # --- schemas
@@ -225,5 +230,8 @@ def test_import_creates_a_namespace_only_after_a_confirmation(server, tmp_path):
     archive = pack(tmp_path / "all.zip", "a")
     with server.client(namespace="prdo", request_timeout_seconds=PATIENCE_S) as client:
         assert codes_of(lambda: client.config.import_archive(archive)) == ["unknown-namespace"]
+        broken = pack(tmp_path / "broken.zip", "a.json")
+        assert codes_of(lambda: client.config.import_archive(broken)) == ["invalid-syntax", "unknown-namespace"]
+        assert codes_of(lambda: client.config.import_archive(broken, force=["unknown-namespace"])) == ["invalid-syntax"]
         assert [each.id for each in client.namespaces.list()] == ["public"]
         assert client.config.import_archive(archive, force=True).state == "done"

@@ -30,8 +30,6 @@ type ObjectionCode = Literal[
     "not-atomic",
     "cuts-off",
     "unchecked",
-    "other-namespace",
-    "has-listeners",
 ]
 _FORMER_CODES: Final = (
     *("unchecked", "loses-keys", "file-name", "stray-file", "other-namespace", "doubtful-secret", "copies-secret"),

@@ -1,15 +1,16 @@
 """Exports and imports the configurations of a namespace as an archive of Nacos."""
 
 import os
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
 
+from nacos_core.client.administration import forecasts
 from nacos_core.client.administration.files import check_binary, check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.places import Places
-from nacos_core.client.administration.remote import Remote
+from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Progress
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
@@ -82,7 +83,7 @@ async def load(
             raise
         # Servers accept publishing to any namespace, but importing only into namespaces that were created.
         unknown = [] if remote.has_confirmed("unknown-namespace") else await Places(remote).object_to_namespace()
-        await remote.settle([*unknown, *object_to_omissions(unpacked)])
+        await remote.settle([*unknown, *object_to_omissions(unpacked), *await _object_to_contents(remote, unpacked)])
         await Namespaces(remote).create(remote.namespace)
         warn(f"namespace {remote.namespace} did not exist, and was created")
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
@@ -98,6 +99,26 @@ async def load(
     return change
 
 
+async def _object_to_contents(remote: Remote, unpacked: Archive) -> list[Objection]:
+    """Return the objections of a node to the import into a new namespace, before that is created."""
+    if await remote.admin.identify() != "nacos-core":
+        return []
+    publish = [
+        {
+            **remote.name_config(each.data_id, each.group),
+            **encode(
+                revision="", content=each.content, type=each.type or "", encryptedDataKey=each.encrypted_data_key or ""
+            ),
+            "attributes": encode(values=each.values or None),
+        }
+        for each in unpacked.configs
+    ]
+    with suppress(ServerRefused):  # the import reports that
+        if forecast := await forecasts.foresee(remote.admin, {"publish": publish}, None):
+            return [each for each in forecast.objections if each.code != "unknown-namespace"]
+    return []
+
+
 async def _object_for_nacos(remote: Remote, unpacked: Archive, policy: str) -> None:
     """Check first in the place of Nacos, which leaves files out, and stops halfway."""
     found = remote.select_unconfirmed(object_to_omissions(unpacked))
@@ -107,7 +128,7 @@ async def _object_for_nacos(remote: Remote, unpacked: Archive, policy: str) -> N
     if may_stop:
         stored = {(each.group, each.data_id) async for each, _ in remote.configs.search()}
         if first := next((each for each in unpacked.configs if (each.group, each.data_id) in stored), None):
-            text = f"{first.group}/{first.data_id} exists already, so Nacos would stop the import there"
+            text = f"{first.group}/{first.data_id} exists already, so Nacos would stop the import there, and that cannot be undone"
             found.append(Objection("not-atomic", text, "choose the policy skip or overwrite"))
     await remote.settle(found)
 

@@ -235,13 +235,13 @@ class Configurations(ConfigClient):
             CasMismatch: the configuration has changed meanwhile.
         """
         from nacos_core.client.administration.effects import list_earlier
-        from nacos_core.client.administration.promotion import foresee_promotion, object_to_secrets, open_sides
+        from nacos_core.client.administration.promotion import foresee_promotion, object_to_promotion, open_sides
         from nacos_core.client.administration.remote import ask
 
         if isinstance(keys, str) or not (keys or missing):
             raise SettingsError(t"give a list of keys, or {Parameter('missing', True)}")
         async with open_sides(source, self._session.remote) as sides:
-            shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
+            shown, base, result = planned = await sides.plan(data_id, group, keys, only_missing=missing)
         remote = self._session.remote
         foresee = partial(foresee_promotion, remote, data_id, group, base, result, terms)
         if not shown.keys:
@@ -251,7 +251,7 @@ class Configurations(ConfigClient):
             return Change("", "unchanged", shown, meetings=await foresee())
         if confirm and not await ask(confirm, shown):
             raise ConfigRefused("nothing was copied")
-        await remote.on(terms, has_steps=True).settle(object_to_secrets(shown))
+        await remote.on(terms, has_steps=True).settle(await object_to_promotion(remote, data_id, group, planned, terms))
         if dry_run:
             return Change("", "checked", shown, meetings=await foresee())
         if await self.stored(data_id, group=group) != base:  # the condition would pass after a removal

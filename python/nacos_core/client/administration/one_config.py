@@ -243,7 +243,6 @@ class OneConfig:
         if not attributes["schema"].strip():  # a rollback keeps a later schema
             del attributes["schema"]
         version = {name: old[name] for name in ("content", "type", "encryptedDataKey")}
-        self._remote.accept("replaces-content")  # the server cannot tell this from a typed content
         return await self._roll_out("publish", current, version | {"attributes": attributes})
 
     async def _roll_out(

@@ -30,6 +30,7 @@ from nacos_core.formats.keys.outline import Uncertain
 from nacos_core.formats.keys.reading import StoredContent
 from nacos_core.formats.masking.hiding import MASK, hidden_difference
 from nacos_core.results.config import StoredConfig
+from nacos_core.results.meetings import Forecast
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 
@@ -45,11 +46,8 @@ async def foresee_promotion(
     target: Remote, data_id: str, group: str, base: StoredConfig, result: StoredContent, terms: Terms
 ) -> tuple[Meeting, ...]:
     """Warn of the open changes that a promotion meets, and return them. Raise the refusal that its write would get."""
-    version = {"content": result.content, "type": base.type or "", "revision": ""}
-    item = {**target.name_config(data_id, group), **version, "attributes": encode(values=result.is_template or None)}
     is_computed = result.content != base.content  # otherwise nothing would be written, so nothing is refused
-    flags = {"keepBase": is_computed, "check": is_computed, "inSteps": terms.get("steps") is not None}
-    forecast = await forecasts.foresee(target.admin, {"publish": [item]}, terms.get("at"), **flags)
+    forecast = await _try_out(target, data_id, group, base, result, terms, keepBase=is_computed, check=is_computed)
     meetings = forecast.meetings if forecast else []
     if forecast and not is_computed and not forecast.is_unchanged:  # these meetings are those of a write
         if await read_stored(target, data_id, group) != base:
@@ -59,12 +57,26 @@ async def foresee_promotion(
     return tuple(meetings)
 
 
-def object_to_secrets(shown: KeyPromotion) -> list[Objection]:
-    """Object to a promotion that gives the target a password of the source."""
-    keys = ", ".join(each.key for each in shown.keys if MASK in (each.source or ""))
+async def object_to_promotion(
+    target: Remote, data_id: str, group: str, planned: Planned, terms: Terms
+) -> list[Objection]:
+    """Object to a promotion that gives the target a password of the source. One refusal also has those of the node."""
+    shown, base, result = planned
+    if not (keys := ", ".join(each.key for each in shown.keys if MASK in (each.source or ""))):
+        return []
     text = f"the target would get a secret of the source with {keys}"
     remedy = t"set its own with {action('config key set')}"
-    return [Objection.of("plain-secret", text, remedy)] if keys else []
+    forecast = await _try_out(target, data_id, group, base, result, terms, keepBase=True)
+    return [Objection.of("plain-secret", text, remedy), *(forecast.objections if forecast else ())]
+
+
+async def _try_out(
+    target: Remote, data_id: str, group: str, base: StoredConfig, result: StoredContent, terms: Terms, **flags: bool
+) -> Forecast | None:
+    version = {"content": result.content, "type": base.type or "", "revision": ""}
+    item = {**target.name_config(data_id, group), **version, "attributes": encode(values=result.is_template or None)}
+    flags["inSteps"] = terms.get("steps") is not None
+    return await forecasts.foresee(target.admin, {"publish": [item]}, terms.get("at"), **flags)
 
 
 @asynccontextmanager
