@@ -78,8 +78,3 @@ class Meeting(Diagnostic, frozen=True, kw_only=True):
 def list_conflicts(meetings: Iterable[Meeting]) -> list[Diagnostic]:
     """Return the meetings that are not harmless. They are also warnings."""
     return [each for each in meetings if not each.is_harmless]
-
-
-def list_warnings(meetings: Iterable[Meeting]) -> list[str]:
-    """Return their texts."""
-    return list(map(str, list_conflicts(meetings)))

@@ -81,11 +81,6 @@ def _collect(warning: Diagnostic) -> None:
             collected.warnings.append(warning)
 
 
-def respell(text: str) -> str:
-    """Return a text as it is."""
-    return text
-
-
 def format_time(stamp: int | str) -> str:
     """Return milliseconds since 1970 as a time in UTC. Texts stay as they are."""
     if isinstance(stamp, str):

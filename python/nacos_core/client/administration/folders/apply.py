@@ -1,6 +1,5 @@
 """Plans and applies a folder (docs/reference/git.md)."""
 
-import shlex
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -25,7 +24,7 @@ from nacos_core.client.administration.folders.plan import (
     query_of,
 )
 from nacos_core.client.administration.folders.values import ValueStep
-from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, ask, encode, name_override
 from nacos_core.client.administration.terms import Change, Confirm, Scope, Terms, submittable
 from nacos_core.client.answers import decode
@@ -33,11 +32,11 @@ from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Namespace
 from nacos_core.client.any_server.server import AnyServer, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
-from nacos_core.client.spelling import option
-from nacos_core.common.meetings import list_warnings
+from nacos_core.common.diagnostics import reword
+from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.objections import Objection
-from nacos_core.common.wording import Parameter
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.config_folders.folder import BLANK_REMEDY, STRAY_REMEDY, SeedFolder
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
@@ -46,6 +45,7 @@ from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.meetings import Forecast
 
+_PRUNE: Final = Parameter("prune", True)
 _NOT_ATOMIC: Final = (
     "changes are made one by one, not all or nothing, and cannot be taken back as a whole: "
     "this server has no atomic apply"
@@ -89,8 +89,8 @@ class Run:
     async def apply(self, confirm: Confirm[applies.Plan] | None, *, one_by_one: bool) -> Change[ApplySummary]:
         """Compare the folder with the server, and remove the differences."""
         if one_by_one and (self._remote.review or self._remote.steps):
-            remedy = f"omit {option('--one-by-one', 'one_by_one')}"
-            raise SettingsError(f"a review, a time or a rollout concerns the whole apply: {remedy}")
+            remedy = t"omit {Parameter('one_by_one', True)}"
+            raise SettingsError(t"a review, a time or a rollout concerns the whole apply: {remedy}")
         prepared = await self._prepare(self._remote.terms)
         shown = prepared.shown
         shown.is_atomic &= not one_by_one
@@ -142,8 +142,8 @@ class Run:
         try:
             answer = await server.admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found)))
         except OutcomeUnknown as error:
-            remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
-            raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
+            remedy = t"All or nothing was applied: {action('changes')} shows which, and it is safe to apply again"
+            raise OutcomeUnknown(t"{str(error).rstrip('.')}. {remedy}") from None
         applied = decode(answer, ApplySummary)
         return self._remote.conclude(applied, applied.change_id)
 
@@ -185,18 +185,19 @@ class Run:
         drift = drift._replace(ended=[each.arguments["id"] for each in of_changes])
         if drift.is_doubtful and self._scope.get("accept_drift", "").strip() == drift.code:
             self._remote.accept(*(each.code for each in (*drift.objections, *of_changes)))
-        shown = describe_plan(found, drift, opened, is_revealed=reveals)
-        shown.meetings = forecast.meetings
+        reader = self._remote.reader
+        shown = describe_plan(found, drift, [each.describe(reader) for each in opened], is_revealed=reveals)
+        shown.meetings = [reword(each, reader) for each in forecast.meetings]
 
-        if self._scope.get("check", True):
-            shown.errors, shown.warnings = await _check_contents(found)
-        has_failed = bool(shown.errors)
+        errors, warnings = await _check_contents(found) if self._scope.get("check", True) else ([], [])
+        has_failed = bool(errors)
         # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
-        shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
-        shown.warnings += self._list_warnings(folder, found)
-        shown.warnings += _warn_of_server(server, found, forecast, opened)
+        errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
+        warnings += self._list_warnings(folder, found)
+        warnings += _warn_of_server(server, found, forecast, opened)
         if drift.obstacle and drift.is_doubtful:
-            shown.warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
+            warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
+        shown.errors, shown.warnings = list(map(reader.render, errors)), list(map(reader.render, warnings))
         of_node = self._drop_known(forecast.objections, found, has_failed=has_failed)
         objections = (*drift.objections, *of_node, *self._list_objections(found))
         shown.objections = self._remote.select_unconfirmed(objections)
@@ -217,38 +218,40 @@ class Run:
         if self._group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
             raise SettingsError(f"neither {self._root} nor its namespaces on the server have the group {self._group}")
 
-    def _list_errors(self, folder: SeedFolder, found: Plan, drift: Drift, opened: list[OpenChange]) -> Iterator[str]:
+    def _list_errors(
+        self, folder: SeedFolder, found: Plan, drift: Drift, opened: list[OpenChange]
+    ) -> Iterator[Message]:
         yield from (*config_plan.find_losses(found, folder), *found.values.errors)
         for each in opened:
             if each.effect == "blocking":
-                remedy = f"nacos-core changes {'undo' if each.is_rolling else 'withdraw'} {each.id}"
-                yield f"{each.id} would move the server away from this folder: end it with `{remedy}`"
+                remedy = action("changes undo" if each.is_rolling else "changes withdraw", each.id)
+                yield t"{each.id} would move the server away from this folder: end it with {remedy}"
         for key, is_stored in found.blank.items():
             if is_stored:
                 yield f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}"
         removed = [step.key for step in found.steps if step.new is None]
-        yield from (f"{option('--prune', 'prune')} is refused: {why}" for why in checkout.find_doubts(folder, removed))
+        yield from (t"{_PRUNE} is refused: {why}" for why in checkout.find_doubts(folder, removed))
         accepted = self._scope.get("accept_drift", "").strip()
         if drift.is_doubtful and self._stops_on_drift and accepted != drift.code:
             yield self._explain_stop(drift, accepted)
 
-    def _explain_stop(self, drift: Drift, accepted: str) -> str:
-        why = option("--stop-on-drift", "stop_on_drift")
+    def _explain_stop(self, drift: Drift, accepted: str) -> Message:
+        why = t"{Parameter('stop_on_drift', True)}"
         if accepted:
-            why = f"the code of {option('--accept-drift', 'accept_drift')} is for other changes"
-        export = f"nacos-core config export --folder {shlex.quote(str(self._root))} --prune"
-        if (only := self._scope.get("namespace")) is not None:
-            export += f" --namespace {namespace_of(only)}"
-        keep = option(f"run `{export}`", "call export_folder with prune=True") + " and commit the files concerned"
+            why = t"the code of {Parameter('accept_drift')} is for other changes"
+        only = self._scope.get("namespace")
+        namespace = None if only is None else namespace_of(only)
+        export = action("config export", folder=str(self._root), prune=True, namespace=namespace)
+        keep: Message = t"run {export} and commit the files concerned"
         if group := self._scope.get("group"):  # an export would also replace and delete the files of other groups
             keep = f"export into another folder, and commit its files of the group {group}"
-        undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
+        undo = t"apply with {Parameter('accept_drift', drift.code)}"
         if drift.ended and not drift.undone:
             keep = f"wait for its end and export it, or put it into the folder and end {' and '.join(drift.ended)}"
-            return f"stopped ({why}). To keep the change by hand, {keep}. To give it up, {undo}"
+            return t"stopped ({why}). To keep the change by hand, {keep}. To give it up, {undo}"
         if drift.obstacle:
-            return f"stopped ({why}): check the differences, then {undo}"
-        return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
+            return t"stopped ({why}): check the differences, then {undo}"
+        return t"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
 
     def _list_objections(self, found: Plan) -> Iterator[Objection]:
         """Yield those that need the folder or the settings of the client, which the server does not know."""
@@ -259,32 +262,31 @@ class Run:
             text += f", because the default namespace does not limit a folder to {own}"
             yield Objection.of("unknown-namespace", text, t"{Parameter('namespace')} does")
 
-    def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
+    def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[Message]:
         for key, is_stored in found.blank.items():
             if not is_stored:
                 yield f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}"
         yield from (f"{path} looks like a backup and is skipped. {STRAY_REMEDY}" for path in folder.stray)
         yield from (*_find_accidents(found), *config_plan.find_unmarked(found, folder), *found.values.warnings)
         kept = found.kept if self._prunes else {}
-        yield from (f"{option('--prune', 'prune')} keeps {'/'.join(key)}: {why}" for key, why in kept.items())
+        yield from (t"{_PRUNE} keeps {'/'.join(key)}: {why}" for key, why in kept.items())
         for key in sorted(folder.items.keys() - folder.paths.keys() - kept.keys()):
             yield f"the metadata lists {'/'.join(key)}, but there is no such file"
 
 
-async def _check_contents(found: Plan) -> tuple[list[str], list[str]]:
+async def _check_contents(found: Plan) -> tuple[list[Message], list[Message]]:
     """Return the errors and the warnings of the checks. The last error says how to skip them."""
     errors, warnings = await config_plan.find_mistakes(found)
-    if errors:
-        remedy = "the type text in .metadata.yml exempts one file from the syntax, "
-        remedy += f"and {option('--no-check', 'check=False')} skips them all"
-        errors.append(f"{len(errors)} of the new contents failed the checks; {remedy}")
-    return errors, warnings
+    skip = Parameter("check", False)
+    remedy = t"the type text in .metadata.yml exempts one file from the syntax, and {skip} skips them all"
+    last = t"{len(errors)} of the new contents failed the checks; {remedy}"
+    return [*errors, last] if errors else [], [*warnings]
 
 
-def _warn_of_server(server: AnyServer, found: Plan, forecast: Forecast, opened: list[OpenChange]) -> Iterator[str]:
+def _warn_of_server(server: AnyServer, found: Plan, forecast: Forecast, opened: list[OpenChange]) -> Iterator[Message]:
     """Name the meetings that the list of open changes lacks, and say if the server cannot apply a plan as a whole."""
     listed = {each.id for each in opened} | {each.arguments.get("id") for each in forecast.objections}
-    yield from map(respell, list_warnings(each for each in forecast.meetings if each.id not in listed))
+    yield from list_conflicts(each for each in forecast.meetings if each.id not in listed)
     if forecast.refusal:
         yield f"the server will refuse this apply: {forecast.refusal}"
     if not found.is_atomic:
@@ -306,16 +308,16 @@ async def _record(server: AnyServer, revisions: dict[Key, str]) -> None:
         warn(f"cannot record the versions of this folder, so {effect}: {error}")
 
 
-def _find_accidents(found: Plan) -> Iterator[str]:
+def _find_accidents(found: Plan) -> Iterator[Message]:
     for step in found.steps:
         contents = {each.content for each in (step.old and step.old.config, step.new) if each}
         if len(set(map(to_lf, contents))) < len(contents):
-            auto = option("--line-ends auto", "line_ends='auto'")
-            remedy = f"`* -text` in .gitattributes keeps them, and `{auto}` ignores them"
-            yield f"{step.name} differs only in its line ends: {remedy}"
+            auto = Parameter("line_ends", "auto")
+            remedy = t"`* -text` in .gitattributes keeps them, and {auto} ignores them"
+            yield t"{step.name} differs only in its line ends: {remedy}"
     if count := found.other_line_ends_count:
-        exact = option("--line-ends exact", "line_ends='exact'")
-        yield f"the line ends of {count} of the files are converted: `{exact}` keeps them"
+        exact = Parameter("line_ends", "exact")
+        yield t"the line ends of {count} of the files are converted: {exact} keeps them"
 
 
 def _build_set(found: Plan) -> dict[str, Any]:
@@ -342,7 +344,7 @@ async def _apply_one_by_one(message: str, server: AnyServer, found: Plan) -> Non
         except (NacosCoreError, configs.Changed) as error:
             for each in steps[:number]:
                 warn(f"done: {each.action} {each.name}")
-            text = f"stopped at {step.name}, after {number} of {len(steps)} changes: {error}"
+            text = t"stopped at {step.name}, after {number} of {len(steps)} changes: {error}"
             raise (OutcomeUnknown if isinstance(error, OutcomeUnknown) else ConfigRefused)(text) from None
 
 

@@ -3,14 +3,15 @@
 from collections.abc import Mapping
 
 from nacos_core.client.administration.folders.drift import Drift
-from nacos_core.client.administration.folders.open_changes import OpenChange
 from nacos_core.client.administration.folders.plan import Plan, Step
 from nacos_core.client.administration.folders.values import ValueStep
 from nacos_core.results import applies
 from nacos_core.results.applies import ConfigName, OldAndNew, PlannedConfig, PlannedValue, ValueName
 
 
-def describe_plan(found: Plan, drift: Drift, opened: list[OpenChange], *, is_revealed: bool) -> applies.Plan:
+def describe_plan(
+    found: Plan, drift: Drift, opened: list[applies.AffectedChange], *, is_revealed: bool
+) -> applies.Plan:
     """Return a plan without its errors and warnings."""
 
     def describe(step: Step) -> PlannedConfig:
@@ -31,7 +32,7 @@ def describe_plan(found: Plan, drift: Drift, opened: list[OpenChange], *, is_rev
         only_on_server=[ConfigName(*key) for key in sorted((*found.unmanaged, *found.kept))],
         values_only_on_server=[ValueName(*key) for key in found.values.unmanaged],
         drift=drift.describe(),
-        open_changes=[each.describe() for each in opened],
+        open_changes=opened,
         is_atomic=found.is_atomic,
         prunable_count=len(found.unmanaged) + len(found.values.unmanaged),
     )

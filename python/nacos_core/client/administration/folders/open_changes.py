@@ -11,15 +11,16 @@ from nacos_core.client.administration import rollouts
 from nacos_core.client.administration.changes import Changes
 from nacos_core.client.administration.folders.plan import Current, Plan, Step
 from nacos_core.client.administration.folders.values import ValueStep
-from nacos_core.client.administration.notes import PENDING, describe_state, respell, warn
+from nacos_core.client.administration.notes import PENDING, describe_state, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
-from nacos_core.client.administration.terms import Change, Scope, Terms
+from nacos_core.client.administration.terms import Change, Scope, Terms, note_request
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import AnyServer
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
+from nacos_core.common.wording import Reader, action
 from nacos_core.config_folders.folder import SeedFolder
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.results.applies import AffectedChange, Effect
@@ -74,17 +75,17 @@ class OpenChange(PlannedChange):
         """Return the result of the apply that has made this change."""
         match self.change.state:
             case "draft" | "open" | "scheduled" as state:
-                note = f"{self.id} has this apply already: `nacos-core changes show {self.id}`"
-                return Change(self.id, state, request_id=self.change.request_id, note=note)
+                note = note_request(t"{self.id} has this apply already: {action('changes show', self.id)}")
+                return Change(self.id, state, request_id=self.change.request_id, diagnostics=(note,))
             case _:
                 return Change(self.id, "running")
 
-    def describe(self) -> AffectedChange:
+    def describe(self, reader: Reader) -> AffectedChange:
         """Return its part of a plan."""
         names = self.items[0].name + (f" and {len(self.items) - 1} more" if self.items[1:] else "")
         text = f"{self.id} ({names}) is {describe_state(self.change)}: {_EFFECTS[self.effect]}"
         if self.meeting is not None and self.effect in ("left", "earlier"):
-            text = respell(self.meeting.text)
+            text = reader.render(self.meeting)
         if self.is_ended_by_author:  # a pipeline plans as another user than it applies
             text += f"; only an apply by {self.change.user or 'its author'} ends it"
         return AffectedChange(
@@ -282,5 +283,5 @@ async def end(remote: Remote, changes: Iterable[OpenChange]) -> None:
             else:
                 await Changes(remote).withdraw(each.id, message="a later apply has replaced it")
         except ServerRefused as error:
-            raise ServerRefused(f"cannot end {each.id}, so apply this folder again: {error}") from None
+            raise ServerRefused(t"cannot end {each.id}, so apply this folder again: {error}") from None
         warn(f"{'aborted' if each.is_rolling else 'withdrew'} {each.id}")

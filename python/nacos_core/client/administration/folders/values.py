@@ -14,7 +14,7 @@ from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
-from nacos_core.common.wording import HTTP
+from nacos_core.common.wording import Message, action
 from nacos_core.config_folders.folder import SeedFolder, locate_values
 from nacos_core.config_folders.values import SeedValue, ValueKey
 from nacos_core.formats.content_types import format_of
@@ -85,8 +85,8 @@ class ValuePlan:
     """Namespaces that may have or get a secret."""
     finished: dict[Key, str] = field(default_factory=dict)
     """The templates that change or get other values, filled in with masks for secrets."""
-    errors: list[str] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    errors: list[Message] = field(default_factory=list)
+    warnings: list[Message] = field(default_factory=list)
 
 
 def to_seed(value: NamedValue) -> SeedValue:
@@ -127,8 +127,10 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
     if old is None and new.is_secret:
         plan.missing_secrets.append(key)
     elif old is not None and old.secret and not new.is_secret:
-        remedy = "write {secret: true} instead. If that text is the secret, also change it with `value set`"
-        plan.errors.append(f"{step.name} is a secret, but {folder.value_paths[key[0]]} gives it a text: {remedy}")
+        remedy = (
+            t"write {{secret: true}} instead. If that text is the secret, also change it with {action('value set')}"
+        )
+        plan.errors.append(t"{step.name} is a secret, but {folder.value_paths[key[0]]} gives it a text: {remedy}")
     elif old is None or to_seed(old) != new:
         plan.steps.append(step)
     else:
@@ -190,18 +192,17 @@ async def _preview(admin: AdminApi, plan: ValuePlan, namespace: str, config: Con
     return await values.preview(admin, namespace, format_of(config.data_id, config.type), config.content, texts)
 
 
-def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey, list[str]]) -> Iterator[str]:
+def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey, list[str]]) -> Iterator[Message]:
     for key in plan.missing_secrets:
-        yield f"the secret {'/'.join(key)} is missing: {HTTP.render(describe_setting(*key))}"
+        yield t"the secret {'/'.join(key)} is missing: {describe_setting(*key)}"
     for key, users in sorted(missing.items()):
         if key in plan.missing_secrets:
             continue
         if all(each.startswith(f"{key[0]}/") for each in users):
-            setting = HTTP.render(describe_setting(*key))
-            remedy = f"add it to {locate_values(folder.path, key[0])}, or for a secret: {setting}"
+            remedy = t"add it to {locate_values(folder.path, key[0])}, or for a secret: {describe_setting(*key)}"
         else:
-            remedy = f"{key[0]} must have it and share it, with sharedWith or `nacos-core value share`"
-        yield f"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"
+            remedy = t"{key[0]} must have it and share it, with sharedWith or {action('value share')}"
+        yield t"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"
     for step in plan.steps:
         if users := [each.name for each in plan.users[step.key] if not step.is_known_in(each.namespace)]:
             change = "removed" if step.new is None else "no longer shared with it"

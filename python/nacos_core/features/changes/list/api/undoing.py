@@ -2,9 +2,10 @@
 
 from functools import partial
 
+from nacos_core.common.diagnostics import refusal
 from nacos_core.common.objections import Objection
-from nacos_core.common.reasons import with_reason
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.common.wording import Message
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.changes.list.api.keys import keep_later_keys
 from nacos_core.features.changes.list.api.rows import Rights
@@ -142,8 +143,7 @@ class Undoing:
         return f"instance-{result}" if isinstance(command, RestoreInstances) else self._change.id
 
 
-def _conflict(why: object) -> RequestError:
-    error = RequestError(409, CONFLICT, str(why))
+def _conflict(why: Message) -> RequestError:
     if isinstance(why, Obstacle) and why.code == "changed":
-        return with_reason(error, "changed", names=", ".join(why.names))
-    return error
+        why = refusal("changed", why, names=", ".join(why.names))
+    return RequestError(409, CONFLICT, why)
