@@ -84,12 +84,21 @@ def load(name: str) -> Context:
     try:
         if PLATFORM.has_file_modes and file.stat().st_mode & 0o077:
             raise SettingsError(f"other users have access to the context {name}: run `chmod 600 {file}`")
-        return msgspec.structs.replace(msgspec.json.decode(file.read_bytes(), type=Context), name=name)
+        return msgspec.structs.replace(_decode(file.read_bytes()), name=name)
     except FileNotFoundError:
         remedy = guess_of(name, list_names()) or t": {action('login', rest='URL', context=name)} creates it"
         raise SettingsError(t"there is no context {name}{remedy}") from None
     except (OSError, ValueError) as error:
         raise SettingsError(t"cannot read {file} ({error}): {action('context remove', name)} removes it") from None
+
+
+def _decode(content: bytes) -> Context:
+    try:
+        return msgspec.json.decode(content, type=Context)
+    except msgspec.DecodeError as error:
+        from nacos_core.formats.spaces import add_hint  # every command imports this module
+
+        raise ValueError(add_hint(error, content)) from None
 
 
 def save(context: Context) -> None:

@@ -26,7 +26,9 @@ from nacos_core.domain.config.archive import ArchivedConfig
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.formats.spaces import add_hint
+from nacos_core.formats import spaces
+from nacos_core.formats.parse_errors import Malformed
+from nacos_core.formats.tree import Tolerance
 
 if TYPE_CHECKING:
     import yaml
@@ -266,7 +268,7 @@ class SeedFolder:
                     self._mistakes.append(f"{path}: {'/'.join(key[1:])} has two items: keep one of them")
                 items[key] = item
         except MetadataIllegal as error:
-            self._mistakes.append(f"{path}: {add_hint(str(error), texts[path])}")
+            self._mistakes.append(f"{path}: {error}")
         return items
 
     def _join_metadata(
@@ -472,13 +474,16 @@ def _parse_yaml(text: str) -> Any:
     """
     import yaml
 
+    from nacos_core.formats.yaml_reader import read_yaml
+
     try:
-        return yaml.load(text, _loader())
+        loaded = yaml.load(text, _loader())
+        if spaces.has_odd_space(text) and (found := list(spaces.find_in_yaml(text, read_yaml(text, Tolerance.ANY)))):
+            raise Malformed.within(text, min(found), spaces.PROBLEM)
+        return loaded
     except yaml.MarkedYAMLError as error:
         number = error.problem_mark.line + 1 if error.problem_mark else 1
-        before = "\n".join(text.splitlines()[:number])
-        hint = ". The text contains a no-break space: replace it with a space" if "\N{NO-BREAK SPACE}" in before else ""
-        raise ValueError(f"line {number}: {error.problem}{hint}") from None
+        raise ValueError(spaces.add_hint(f"line {number}: {error.problem}", text)) from None
     except yaml.YAMLError as error:
         raise ValueError(" ".join(str(error).split())) from None
     except RecursionError:

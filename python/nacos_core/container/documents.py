@@ -7,6 +7,7 @@ from typing import Final
 
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
+from nacos_core.formats import spaces
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import parse_properties
 from nacos_core.formats.tree import Tolerance
@@ -62,6 +63,8 @@ def read_documents(path: Path) -> list[Document]:
         return _parse_yaml(text, path)
     if path.suffix == ".xml":
         return [_parse_xml(text, path)]
+    if (at := next(spaces.find_in_properties(text), None)) is not None:
+        raise SettingsError(f"{path}: {Malformed.within(text, at, spaces.PROBLEM)}")
     return parse_properties(text)
 
 
@@ -76,7 +79,7 @@ def parse_json(text: str, place: str) -> Document:
     try:
         return _to_document(json.loads(text), place)
     except (ValueError, RecursionError) as error:
-        raise SettingsError(f"{place} is not valid JSON: {error}") from None
+        raise SettingsError(f"{place} is not valid JSON: {spaces.add_hint(error, text)}") from None
 
 
 def _parse_yaml(text: str, path: Path) -> list[Document]:
@@ -84,12 +87,15 @@ def _parse_yaml(text: str, path: Path) -> list[Document]:
     from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct
 
     try:
-        roots = [construct(each) for each in read_yaml(text, Tolerance.OTHER_PARSERS)]
+        nodes = read_yaml(text, Tolerance.OTHER_PARSERS)
+        if found := list(spaces.find_in_yaml(text, nodes)):
+            raise Malformed.within(text, min(found), spaces.PROBLEM)
+        roots = list(map(construct, nodes))
         return [_to_document(each, str(path)) for each in roots if each is not None]
     except SettingsError:
         raise
     except Malformed as error:
-        raise SettingsError(f"{path} is not valid YAML: {error}") from None
+        raise SettingsError(f"{path} is not valid YAML: {spaces.add_hint(error, text)}") from None
     except (*CONSTRUCTION_ERRORS, RecursionError):
         raise SettingsError(f"{path} is not valid YAML: a value does not fit its tag, or is too deep") from None
 

@@ -8,7 +8,8 @@ from nacos_core.common.patterns import compile_later
 from nacos_core.formats.properties import read_entries
 from nacos_core.formats.tree import Node
 
-PROBLEM: Final = "a no-break or wide space cannot stand here: replace it with a plain space"
+_NAME: Final = "a no-break or wide space"
+PROBLEM: Final = f"{_NAME} cannot stand here: replace it with a plain space"
 _NO_BREAK: Final = "\u00a0\u2007\u202f"
 _ALL: Final = _NO_BREAK + "\u2002\u2003\u2009\u3000"
 """A Chinese text may begin or end with a wide space, but no key does."""
@@ -17,6 +18,9 @@ _AROUND_KEY: Final = compile_later(rf"\A-?[{_ALL}]|[{_ALL}]\Z|:[{_ALL}]")
 _AROUND_VALUE: Final = compile_later(rf"\A[{_NO_BREAK}]|[{_NO_BREAK}](?:\Z|#)")
 _AS_STRUCTURE: Final = compile_later(rf"(?:-|[\w.-]++:)?[{_ALL}]")
 """At the beginning of a line, this was meant as an indentation, an item or a key."""
+_BETWEEN_TOKENS: Final = compile_later(
+    rf"""(?:^[ \t-]*+|(?:"\s?:|["\]}}],|[{{\[]|^[ \t-]*+[\w.-]++ ?[:=]) *+)[{_ALL}]""", re.M
+)
 
 
 def has_odd_space(text: str) -> bool:
@@ -24,15 +28,26 @@ def has_odd_space(text: str) -> bool:
     return not text.isascii() and _ANY.search(text) is not None
 
 
-def add_hint(error: str, text: str) -> str:
-    """Return the error of a parser. If such a space is in the line that it names, or the one before, say so."""
-    found = re.search(r"\bline (\d+)(?:,? column|:)", error)
-    if found and PROBLEM not in error and has_odd_space(text):
-        number = int(found[1])
-        for at, line in reversed(list(enumerate(text.split("\n", number)[:number], 1))[-2:]):
-            if has_odd_space(line):
-                return f"{error}; line {at} contains a no-break or wide space: replace it with a plain space"
-    return error
+def add_hint(error: object, content: str | bytes) -> str:
+    """Return the error of a parser, and name such a space if it may be the cause.
+
+    It may if it is in the line that the parser names, or in the one before. Otherwise it must stand where no format
+    has a use for it.
+    """
+    message, text = str(error), content if isinstance(content, str) else content.decode(errors="replace")
+    if _NAME in message or not has_odd_space(text):
+        return message
+    named = re.search(r"\bline (\d+)(?:,? column|:)", message)
+    lines = list(enumerate(text.split("\n", int(named[1]))[: int(named[1])], 1))[-2:] if named else []
+    number = next((at for at, line in reversed(lines) if has_odd_space(line)), 0)
+    if not number and (found := _BETWEEN_TOKENS.search(text)):
+        number = text.count("\n", 0, found.end()) + 1
+    return f"{message}; line {number} contains {_NAME}: replace it with a plain space" if number else message
+
+
+def changes_plain_text(text: str, *, is_key: bool) -> bool:
+    """Return whether such a space makes a key or a value without quotes differ from the one that a reader sees."""
+    return has_odd_space(text) and (_AROUND_KEY if is_key else _AROUND_VALUE).search(text) is not None
 
 
 def find_in_yaml(text: str, roots: Iterable[Node]) -> Iterator[int]:
@@ -49,7 +64,7 @@ def find_in_yaml(text: str, roots: Iterable[Node]) -> Iterator[int]:
         begins_line = not text[max(0, node.start - 200) : node.start].rpartition("\n")[2].strip(" -")
         lines = [first] * begins_line + others
         is_structure = any(_AS_STRUCTURE.match(each.lstrip(" ")) for each in lines)
-        if is_structure or (_AROUND_KEY if is_key else _AROUND_VALUE).search(node.text):
+        if is_structure or changes_plain_text(node.text, is_key=is_key):
             yield node.start
 
 

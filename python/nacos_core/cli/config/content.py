@@ -18,6 +18,7 @@ from nacos_core.client.administration.files import decode_text, read_bytes
 from nacos_core.domain.config.objections import object_to_line
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
+from nacos_core.formats.spaces import add_hint
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
@@ -81,7 +82,7 @@ def read_schema(file: Path) -> str:
     try:
         schema = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise SettingsError(f"the schema {file} is not JSON: {error}") from None
+        raise SettingsError(f"the schema {file} is not JSON: {add_hint(error, text)}") from None
     if not isinstance(schema, dict | bool):
         raise SettingsError(f"the schema {file} is not a JSON object")
     return text

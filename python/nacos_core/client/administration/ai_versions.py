@@ -16,6 +16,7 @@ from nacos_core.domain.ai import archives, server_json
 from nacos_core.domain.ai.files import ENDPOINT, SERVER, Files
 from nacos_core.domain.ai.packages import AgentSpecReader, SkillReader, normalize_version
 from nacos_core.errors import InvalidParameter, SettingsError
+from nacos_core.formats.spaces import add_hint
 from nacos_core.results.ai import MAIN_FILES, AiFile, Kind
 from nacos_core.system.platforms import PLATFORM
 
@@ -68,7 +69,10 @@ class _Named(msgspec.Struct):
 
 
 def _read_name(document: bytes) -> str:
-    found = msgspec.json.decode(document, type=_Named)
+    try:
+        found = msgspec.json.decode(document, type=_Named)
+    except DECODING_ERRORS as error:
+        raise InvalidParameter(add_hint(error, document)) from None
     name = found.name or (found.server.get("name") if isinstance(found.server, dict) else None)
     if not isinstance(name, str) or not name.strip():
         raise InvalidParameter(t"it has no field `name`: add it, or give {Parameter('name')}")

@@ -13,6 +13,7 @@ from nacos_core.common.optional_core import find_size_error
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.formats.spaces import add_hint
 
 FRONT_MATTER_CHARACTERS_MAX: Final = 16 * 1024
 FRONT_MATTER_FIELDS_COUNT_MAX: Final = 64
@@ -108,7 +109,7 @@ def _read_object(path: str, content: bytes) -> dict[str, Any]:
     try:
         return msgspec.json.decode(content.removeprefix(b"\xef\xbb\xbf").strip() or b"{}", type=dict[str, Any])
     except DECODING_ERRORS as error:
-        raise Refused(Reason.INVALID, f"{path} is not a valid JSON object: {error}") from None
+        raise Refused(Reason.INVALID, f"{path} is not a valid JSON object: {add_hint(error, content)}") from None
 
 
 def _text(value: object) -> str:
@@ -121,7 +122,7 @@ def read_front_matter(markdown: str) -> dict[str, str]:
     Each field is read on its own. Many skills are not valid YAML, mostly for a colon in the description, and assistants
     accept them.
     """
-    head = markdown[:FRONT_MATTER_CHARACTERS_MAX]
+    head = _as_plain_spaces(markdown[:FRONT_MATTER_CHARACTERS_MAX])
     if (found := _find_front_matter(head)) is None:
         if head.lstrip().startswith("---"):
             text = f"the front matter must end with a line --- within {FRONT_MATTER_CHARACTERS_MAX} characters"
@@ -132,6 +133,10 @@ def read_front_matter(markdown: str) -> dict[str, str]:
     nested = {"version": f" {inline[1]}"} if (inline := _find_inline_version(below)) else _split_fields(below)
     fields |= {f"metadata.{name}": value for name, value in nested.items()}
     return {name: _read_value(value) for name, value in fields.items()}
+
+
+def _as_plain_spaces(text: str) -> str:
+    return text.replace("\N{NO-BREAK SPACE}", " ")
 
 
 def _split_fields(text: str) -> dict[str, str]:
@@ -157,7 +162,7 @@ def complete_front_matter(markdown: str, **fields: str) -> str:
     present = read_front_matter(markdown)
     wanted = {name: value for name, value in fields.items() if value and name not in present}
     lines = "".join(f"{name}: {msgspec.json.encode(value).decode()}\n" for name, value in wanted.items())
-    if found := _find_front_matter(markdown[:FRONT_MATTER_CHARACTERS_MAX]):
+    if found := _find_front_matter(_as_plain_spaces(markdown[:FRONT_MATTER_CHARACTERS_MAX])):
         return markdown[: found.start(1)] + lines + markdown[found.start(1) :]
     return f"---\n{lines}---\n\n{markdown}"
 

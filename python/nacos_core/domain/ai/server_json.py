@@ -25,6 +25,7 @@ from nacos_core.domain.ai.shapes import (
     refuse,
     to_snake_case,
 )
+from nacos_core.formats.spaces import add_hint
 
 SERVER_JSON_VALUES_COUNT_MAX: Final = 20_000
 """Commas and opening brackets, because the time of a conversion depends on the number of values."""
@@ -192,7 +193,7 @@ def _read(specification: bytes) -> Object:
     try:
         given = msgspec.json.decode(specification)
     except (*DECODING_ERRORS, RecursionError) as error:
-        raise refuse(_ROOT, f"is not valid JSON: {error}") from None
+        raise refuse(_ROOT, f"is not valid JSON: {add_hint(error, specification)}") from None
     if isinstance(given.get("server"), dict):  # an answer of the registry's API
         given = given["server"] | {name: given[name] for name in ("name", "versionDetail") if name in given}
     server: Object = conform(given, _SERVER, _ROOT)

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import limits
+from nacos_core.formats import spaces
 
 if TYPE_CHECKING:
     import yaml
@@ -49,6 +50,8 @@ def quote(value: str, quotes_words: bool = False) -> str:
 
 
 _TAG: Final = "tag:yaml.org,2002:"
+_FREE_TEXTS: Final = ("desc", "content")
+"""Nacos writes them without quotes, whichever spaces they begin with."""
 _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
 
 
@@ -73,7 +76,10 @@ def read(text: str, items_count_max: int = limits.ARCHIVE_ENTRIES_COUNT_MAX) -> 
         if joined != text:
             return read(joined, items_count_max)
         mark = error.problem_mark
-        raise MetadataIllegal(f"line {mark.line + 1 if mark else 1}: {error.problem}") from None
+        problem = f"line {mark.line + 1 if mark else 1}: {error.problem}"
+        raise MetadataIllegal(spaces.add_hint(problem, text)) from None
+    except MetadataIllegal as error:
+        raise MetadataIllegal(spaces.add_hint(error, text)) from None
     except yaml.YAMLError as error:
         raise MetadataIllegal(" ".join(str(error).split())) from None
 
@@ -115,16 +121,26 @@ def _read_items(events: Iterator[yaml.Event], count_max: int) -> list[dict[str, 
         item: dict[str, str] = {}
         names: set[str] = set()
         while not isinstance(event := next(events), yaml.MappingEndEvent):
-            name = scalar_in(event)
+            name = scalar_in(_check_spaces(event, is_key=True))
             if not name or name in names or len(names) == ARCHIVE_FIELDS_COUNT_MAX:
                 raise _unexpected(event, "another name" if name in names else "the end of the item")
             names.add(name)
-            if (value := scalar_in(next(events))) is not None:
+            event = next(events) if name in _FREE_TEXTS else _check_spaces(next(events), is_key=False)
+            if (value := scalar_in(event)) is not None:
                 item[name] = value
         items.append(item)
     if not isinstance(event, yaml.SequenceEndEvent):
         raise _unexpected(event, "an item with names and values")
+    _check_spaces(next(events), is_key=True)  # such an indentation ends the list
     return items
+
+
+def _check_spaces(event: yaml.Event, *, is_key: bool) -> yaml.Event:
+    """Return the event, unless a no-break space changes its meaning."""
+    is_plain = not getattr(event, "style", '"')
+    if is_plain and spaces.changes_plain_text(getattr(event, "value", ""), is_key=is_key):
+        raise MetadataIllegal(f"line {event.start_mark.line + 1 if event.start_mark else 1}: {spaces.PROBLEM}")
+    return event
 
 
 class _Scalars:

@@ -15,6 +15,7 @@ from nacos_core.domain.naming.model import Instance
 from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.state import Resource, ResourceVersion
+from nacos_core.formats.spaces import add_hint
 from nacos_core.old_data.ai_documents import repair_card
 
 if TYPE_CHECKING:
@@ -115,7 +116,7 @@ def parse_card(content: bytes) -> Card:
         msgspec.json.decode(content, type=_Card)
         card: Card = _without_nulls(msgspec.json.decode(content))
     except (*DECODING_ERRORS, RecursionError) as error:
-        raise Refused(Reason.INVALID, f"agentCard is invalid. Can't be parsed. {error}") from None
+        raise Refused(Reason.INVALID, f"agentCard is invalid. Can't be parsed. {add_hint(error, content)}") from None
     return card
 
 

@@ -13,6 +13,7 @@ from nacos_core.features.ai.kind import Actor, Content, Kind
 from nacos_core.features.ai.state import Resource, ResourceVersion
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.transactions import Transaction
+from nacos_core.formats.spaces import add_hint
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -52,7 +53,8 @@ class PromptKind(Kind):
                 each.decode()
             variables = msgspec.json.decode(files.get(VARIABLES, b"null"), type=list[_Variable] | None)
         except DECODING_ERRORS as error:
-            text = f"a prompt must be UTF-8, and its variables a JSON array of objects with a name: {error}"
+            problem = add_hint(error, files.get(VARIABLES, b""))
+            text = f"a prompt must be UTF-8, and its variables a JSON array of objects with a name: {problem}"
             raise Refused(Reason.INVALID, text) from None
         return Content(files if variables else {TEMPLATE: files[TEMPLATE]})
 

@@ -12,6 +12,7 @@ from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.kind import Kind
 from nacos_core.features.ai.lifecycle import description_of
 from nacos_core.features.ai.state import Resource
+from nacos_core.formats.spaces import add_hint
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.forecasts import Outdated
@@ -68,7 +69,7 @@ def read_json[T](name: str, text: str | bytes, type: type[T]) -> T:
     try:
         return msgspec.json.decode(text, type=type)
     except DECODING_ERRORS as error:
-        raise Refused(Reason.INVALID, f"parameter `{name}` is invalid: {error}") from None
+        raise Refused(Reason.INVALID, f"parameter `{name}` is invalid: {add_hint(error, text)}") from None
 
 
 def read_tags(text: str) -> list[str]:
