@@ -50,9 +50,14 @@ async def require_values(admin: AdminApi) -> None:
         raise NotSupported(f"{NO_VALUES}. Its clients would get the references of a template instead of the values")
 
 
-async def list_values(admin: AdminApi, namespace: str) -> list[NamedValue]:
-    """Return the values of a namespace and those that are shared with it, as far as the user may see them."""
-    return decode(await admin.request("GET", f"{VALUE_PATH}/list", {"namespaceId": namespace}), list[NamedValue])
+async def list_values(admin: AdminApi, namespace: str, *, reveals: bool = False) -> list[NamedValue]:
+    """Return the values of a namespace and those that are shared with it, as far as the user may see them.
+
+    Args:
+        reveals: give plain values without masks. Each caller that stores or compares a text needs this.
+    """
+    query = {"namespaceId": namespace} | ({"reveal": "true"} if reveals else {})
+    return decode(await admin.request("GET", f"{VALUE_PATH}/list", query), list[NamedValue])
 
 
 async def read_value(admin: AdminApi, namespace: str, name: str) -> ValueDetails:

@@ -30,6 +30,8 @@ class NamedValue(msgspec.Struct, rename="camel"):
     """The caller may refer to it."""
 
     changed_at = Time("time")
+    is_hidden: bool = False
+    """It is plain, but contains a password, so `text` is a mask."""
 
 
 class ValueUser(msgspec.Struct, rename="camel"):

@@ -111,11 +111,11 @@ function Origin({ of }: { of: Pick<Value, "time" | "user" | "message"> }) {
   );
 }
 
-function Text({ value: { namespaceId, name, value, isSecret, mayUse } }: { value: Value }) {
+function Text({ value: { namespaceId, name, value, isSecret, isHidden, mayUse } }: { value: Value }) {
   const [revealed, setRevealed] = useState<string>();
-  const text = value ?? revealed;
+  const text = revealed ?? value;
   const reveal = async () => setRevealed(await api.search(`${VALUE}/reveal`, { namespaceId, name }));
-  const mayReveal = isSecret && mayUse && may("r", "value", namespaceId);
+  const mayReveal = (isSecret || isHidden) && mayUse && may("r", "value", namespaceId);
   return (
     <div class="value-line">
       {text === "" ? <span class="muted">{t("empty")}</span> : <pre class="value-text" tabIndex={0}>{text ?? MASK}</pre>}

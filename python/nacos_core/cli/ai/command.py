@@ -109,10 +109,13 @@ def get(
 @_of_one
 @argument("old")
 @argument("new", required=False, help="default: the latest")
+@flag("--reveal", help="show passwords and the lines around, as diff -u does")
 @_reading
-def compare(out: Printer, client: BlockingClient, kind: Kind, name: str, old: str, new: str | None) -> None:
-    """Compare two versions, as diff -u does."""
-    text = client.ai.diff(kind, name, old, new)
+def compare(
+    out: Printer, client: BlockingClient, kind: Kind, name: str, old: str, new: str | None, reveal: bool
+) -> None:
+    """Print the lines that differ between two versions, with masks for passwords."""
+    text = client.ai.diff(kind, name, old, new, reveal=reveal)
     out.result({"difference": text}) if out.is_json else _write(text.encode())
 
 

@@ -72,11 +72,17 @@ def set_value(
 @flag("--reveal", help="also that of a secret; the audit log records this")
 @_in_namespace
 def get(out: Printer, client: BlockingClient, name: str, reveal: bool) -> None:
-    """Print the text of a value."""
-    if (text := client.values.get(name).value.text) is None:
-        if not reveal:
-            raise nacos_core.ServerRefused(f"{name} is a secret: --reveal prints it, and the audit log records that")
+    """Print the text of a value. Without --reveal, only a terminal gets the mask of a plain one with a password."""
+    value = client.values.get(name).value
+    if reveal and (value.text is None or value.is_hidden):
         text = client.values.reveal(name)
+    elif value.text is None or (value.is_hidden and not out.is_for_person):
+        what = "is a secret" if value.text is None else "contains a password"
+        raise nacos_core.ServerRefused(f"{name} {what}: --reveal prints it, and the audit log records that")
+    else:
+        text = value.text
+        if value.is_hidden:
+            out.note(f"{name} contains a password: --reveal prints it, and the audit log records that")
     out.content({"value": text}, text)
 
 

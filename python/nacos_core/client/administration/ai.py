@@ -21,7 +21,6 @@ from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_ite
 from nacos_core.common.items import Items
 from nacos_core.common.wording import Message, Parameter, action, join
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.formats.difference import unified
 from nacos_core.results.ai import MAIN_FILES, AiContent, AiResource, AiSummary, Kind, SentVersion, Status
 
 Grant: TypeAlias = Literal["r", "rw", "none"]
@@ -67,8 +66,13 @@ class AiRegistry:
         save_files(found.files, Path(folder))
         return found
 
-    async def diff(self, kind: Kind, name: str, old: str, new: str | None = None) -> str:
-        """Compare two versions, or one with the latest, as ``diff -u`` does."""
+    async def diff(self, kind: Kind, name: str, old: str, new: str | None = None, *, reveal: bool = False) -> str:
+        """Compare two versions, or one with the latest.
+
+        The result has only the changed lines, with masks for passwords. With ``reveal``, it is that of ``diff -u``.
+        """
+        from nacos_core.formats.masking.hiding import hidden_difference  # it takes long to import
+
         versions = [await self.read(kind, name, version=each) for each in (old, new)]
         before, after = sides = [{file.path: file.data for file in each.files} for each in versions]
         parts = []
@@ -79,9 +83,8 @@ class AiRegistry:
             )
             try:
                 old_text, new_text = (_text_of(kind, each.get(path, b"")) for each in sides)
-                parts.append(
-                    unified(old_text, new_text, old_name, new_name) or f"Files {old_name} and {new_name} differ\n"
-                )
+                shown = hidden_difference(old_text, new_text, "", "", old_name, new_name, reveals=reveal)
+                parts.append(shown or f"Files {old_name} and {new_name} differ\n")
             except UnicodeDecodeError:
                 parts.append(f"Binary files {old_name} and {new_name} differ\n")
         return "".join(parts)

@@ -11,6 +11,8 @@ from nacos_core.features.audit.attempts import TEXT_CHARACTERS_MAX, AttemptLimit
 from nacos_core.features.audit.entries import AuditEntry
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.values.state import Values
+from nacos_core.formats.masking.prose import hide_prose
 from nacos_core.replication.commands import Command
 from nacos_core.system.clock import WallClock
 
@@ -135,6 +137,8 @@ class Recorder:
             change = object = record.id
         user, address, reported = (request.user, request.remote_ip, request.client_ip) if request else ("", "", "")
         forwarded_for = "" if reported == address else reported
+        if detail:  # the file is an output too
+            detail = hide_prose(detail, self._state[Values].secret_texts(None))
         # The thread that writes the entry adds the time: applications publish often.
         self._entries.add(
             AuditEntry(

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core import limits
@@ -12,6 +13,7 @@ from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.folders import ApplyFolder, FolderMarks, find_revision
 from nacos_core.features.values.state import Values, reference_of
+from nacos_core.formats.masking.prose import hide_prose
 from nacos_core.results.applies import ServerChange, Standing, VersionStanding
 from nacos_core.system.clock import timestamp
 
@@ -98,10 +100,11 @@ def _describe(change: ServerChange) -> str:
 
 def _list_changes(state: StateMachine, key: Key, after_id: int) -> list[ServerChange]:
     """Return the changes after an event, or for a value after an apply, the newest first, without gray releases."""
+    hide = partial(hide_prose, known=state[Values].secret_texts(key[0]))  # an objection quotes the reasons
     if key[1] == VALUE_GROUP:
         value = state[Values].remembered(reference_of(key[0], key[2]))
         versions = () if value is None else value.versions
-        return [ServerChange(each.changed_ms, each.user, each.message) for each in versions if each.revision > after_id]
+        return [ServerChange(it.changed_ms, it.user, hide(it.message)) for it in versions if it.revision > after_id]
     events = state.hub.configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
     formal = (each for each in events if each.gray is None and each.id > after_id)
-    return [ServerChange(each.stamped_ms, each.source_user, each.message) for each in formal]
+    return [ServerChange(each.stamped_ms, each.source_user, hide(each.message)) for each in formal]

@@ -104,7 +104,7 @@ class Values:
         self._former: dict[str, Value] = {}
         """Removed secrets whose names plain values have taken. Only masking and undos see them."""
         self._tried: list[Value] = []
-        self._secret_texts: dict[str, frozenset[str]] = {}
+        self._secret_texts: dict[str | None, frozenset[str]] = {}
         """A cache, by namespace."""
         self._observers: list[Observer] = []
         self._schedules: list[Schedule] = []
@@ -212,10 +212,11 @@ class Values:
         """Return the secrets of ``note_tried``, each with that one version."""
         return list(self._tried)
 
-    def secret_texts(self, namespace: str) -> frozenset[str]:
+    def secret_texts(self, namespace: str | None) -> frozenset[str]:
         """Return the present and earlier texts of the secrets that a namespace has or gets.
 
-        Those of other namespaces are left out: hiding them would let a writer here test guesses of them.
+        Those of other namespaces are left out: hiding them would let a writer here test guesses of them. None returns
+        those of all, for texts that only administrators read.
         """
         if namespace not in self._secret_texts:
             known = (*self._present.values(), *self._removed.values(), *self._former.values(), *self._tried)
@@ -224,9 +225,9 @@ class Values:
                 version.text
                 for each in secrets
                 for version in each.versions
-                if version.text and (namespace == each.namespace or namespace in version.shared_with)
+                if version.text and (namespace in (None, each.namespace) or namespace in version.shared_with)
             )
-            if not texts:
+            if not texts and namespace is not None:
                 return texts  # requests can name any namespace, so the cache has only those with secrets
             self._secret_texts[namespace] = texts
         return self._secret_texts[namespace]

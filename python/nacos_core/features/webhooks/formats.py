@@ -3,7 +3,7 @@
 import hmac
 from base64 import b64decode, b64encode
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -14,6 +14,7 @@ from nacos_core.common.printable import to_line, to_lines
 from nacos_core.features.webhooks.events import ConfigEvent, Event
 from nacos_core.features.webhooks.rules import SECRET_PREFIX
 from nacos_core.features.webhooks.state import Target
+from nacos_core.formats.masking.prose import hide_prose
 from nacos_core.system.clock import timestamp
 
 CHAT_LINES_COUNT: Final = 5
@@ -27,7 +28,8 @@ _COUNTED: Final = {
     "service.recovered": "recovered services",
     "service.state": "services with a new state",
 }
-_FREE_TEXTS: Final = ("difference", "message", "reason")
+_SENTENCES: Final = ("message", "reason")
+_FREE_TEXTS: Final = ("difference", *_SENTENCES)
 """Details that may contain anything, such as a link or a word that a filter refuses."""
 _SLACK: Final = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 # These chats have no escapes. Similar characters keep mentions and links with a false label from forming.
@@ -80,6 +82,15 @@ def build(
     signature = _sign(b64decode(target.secret.removeprefix(SECRET_PREFIX)), f"{id}.{seconds}.".encode() + encoded)
     headers = {"webhook-id": id, "webhook-timestamp": seconds, "webhook-signature": f"v1,{signature}"}
     return Request(url, headers | {"content-type": "application/json"}, encoded)
+
+
+def hide(event: Event, known: Collection[str]) -> Event:
+    """Return an event with masks for the secrets in its sentences. A difference has its masks already."""
+    details = {
+        name: hide_prose(each, known) if isinstance(each, str) and name in _SENTENCES else each
+        for name, each in event.details.items()
+    }
+    return replace(event, summary=hide_prose(event.summary, known), details=details)
 
 
 def shorten(target: Target, events: Sequence[Event]) -> list[list[Event]]:

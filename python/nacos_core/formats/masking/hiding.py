@@ -14,14 +14,14 @@ from typing import Final
 from nacos_core.formats.difference import unified
 from nacos_core.formats.masking import effort
 from nacos_core.formats.masking.effort import TooMuchWork, limited
+from nacos_core.formats.masking.known_texts import find_known
+from nacos_core.formats.masking.prose import MASK as MASK
 from nacos_core.formats.masking.replacements import mask_replacements
 from nacos_core.formats.masking.secret_names import ROOT, Role, find_role, has_issued_key, is_secret
 from nacos_core.formats.masking.secret_patterns import scan_text
 from nacos_core.formats.masking.secret_values import Secret, read_secrets
 from nacos_core.formats.references import REFERENCE
 
-MASK: Final = "******"
-"""Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""
 CHANGED_MASK: Final = "****** (changed)"
 """Stands for a secret that differs from the one at the same path of the old content."""
 NEW_MASK: Final = "****** (new)"
@@ -49,19 +49,19 @@ def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
     return text if hide(setting, "json", "", known) == setting else MASK
 
 
-def is_evident_secret(name: str, text: str) -> bool:
-    """Return whether a named value is a secret by its name or by a known shape.
+def is_evident_secret(name: str, text: str, known: Collection[str] = ()) -> bool:
+    """Return whether a named value is a secret by its name, by a known shape, or by a ``known`` text in it.
 
     Unlike masking, this does not go by randomness: a commit or a digest looks the same, and a refusal costs more than
     a mask.
     """
-    if hide_value(name, text) == text:
+    if hide_value(name, text, known) == text:
         return False
     if len(text) > HIDING_CHARACTERS_MAX or is_secret(ROOT.child(name).role, text) or has_issued_key(text):
         return True
     try:
         with limited(effort.STEPS_COUNT_MAX):
-            return bool(scan_text(text, "", finds_random=False))
+            return bool(scan_text(text, "", finds_random=False) or find_known(text, known))
     except TooMuchWork:
         return True
 
@@ -116,9 +116,14 @@ def hidden_difference(
     new_name: str,
     old_type: str = "",
     known: Collection[str] = (),
+    *,
+    reveals: bool = False,
 ) -> str:
-    """Return the changed lines, without secrets; empty if the contents are equal."""
-    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
+    """Return the changed lines without secrets, or with ``reveals`` as ``diff -u`` does; empty if there are none."""
+    if old == new:
+        return ""
+    shown = (old, new) if reveals else hide_pair(old, new, type, data_id, old_type, known)
+    return unified(*shown, old_name, new_name, reveals=reveals)
 
 
 def adds_secret(old: str, new: str, type: str, data_id: str, known: Collection[str] = ()) -> bool:

@@ -13,6 +13,7 @@ from nacos_core.formats.masking.secret_names import KEY_CHARACTERS_MAX, ROOT, Pa
 PLACEHOLDER: Final = re.compile(r"\$\{([\w.\-\[\]]++)(?::-?(.*))?\}", re.S)
 """``${NAME}`` or ``${NAME:default}``."""
 _NO_VALUES: Final = ("comment", "key")
+_FLAGS: Final = ("isSecret", "is_secret")
 _is_option = re.compile(r"--[\w.-]++").fullmatch
 
 
@@ -59,7 +60,8 @@ def find_ties(judged: list[Judged]) -> Ties | None:
     """Return the ties of a piece, or None if it may depend on others in a further way."""
     values = [each for each in judged if each.leaf.kind not in _NO_VALUES]
     paths = [each.leaf.path for each in values]
-    if (values and _is_option(values[-1].leaf.value)) or any(each.last_word == "secrets" for each in paths):
+    has_flag = any(each.leaf.value == "true" and each.leaf.path.last_word == "secret" for each in values)
+    if (values and _is_option(values[-1].leaf.value)) or has_flag or any(it.last_word == "secrets" for it in paths):
         return None
     placeholders = (PLACEHOLDER.fullmatch(each.leaf.value) for each in values if each.role is Role.SECRET)
     offered = [ROOT.child(each[1]).identity for each in placeholders if each]
@@ -83,6 +85,7 @@ class _Siblings:
         """By the section that has a ``name`` or a ``key``: its value as a path."""
         self._with_value: set[int] = set()
         """The paths of the other values, and the sections of those that are called ``value``."""
+        self._flagged = _find_flagged(values)
         for each in values:
             path = each.path
             if not path.is_name:
@@ -104,6 +107,8 @@ class _Siblings:
             judged.place = hash((section.unnumbered, name.identity))  # the pair may move within its list
             if path.role is Role.ORDINARY or name.role is Role.SECRET:
                 judged.role = name.role
+        if not path.is_name and path.parent and path.parent.identity in self._flagged:
+            judged.role = Role.SECRET
         if path.last_word == "secrets" and self._names_compose_file(leaf.value):
             judged.role = Role.ORDINARY
         return judged
@@ -111,6 +116,13 @@ class _Siblings:
     def _names_compose_file(self, name: str) -> bool:
         """In Docker Compose, ``secrets`` of a service lists names, and the root has a file for each."""
         return ROOT.child(f"secrets.{name[:KEY_CHARACTERS_MAX]}.file").identity in self._with_value
+
+
+def _find_flagged(values: list[Leaf]) -> set[int]:
+    """Return the sections that have ``isSecret: true`` beside their ``value``, as the inputs of an MCP server do."""
+    flags = {each.path.identity for each in values if each.value == "true" and each.path.last_word == "secret"}
+    parents = [each.path.parent for each in values if each.path.parent] if flags else []
+    return {each.identity for each in parents if any(each.child(name).identity in flags for name in _FLAGS)}
 
 
 def _follow_references(judged: list[Judged], referred: set[int]) -> None:

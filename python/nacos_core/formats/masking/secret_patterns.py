@@ -127,6 +127,13 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
     ]
 
 
+def scan_shapes(text: str) -> Iterator[Span]:
+    """Yield the secrets that need no key before them: in addresses, in commands, and private keys."""
+    spend(20 + len(text) // 2)
+    for scan in (_scan_addresses, _scan_bearers, _scan_private_keys, _scan_commands, _scan_options):
+        yield from scan(text)
+
+
 def has_hint(text: str) -> bool:
     """Return whether a text is worth a scan."""
     if len(text) > _WINDOW_CHARACTERS:

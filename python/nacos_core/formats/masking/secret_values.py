@@ -13,6 +13,7 @@ from nacos_core.formats.masking.effort import TooMuchWork, limited, spend
 from nacos_core.formats.masking.known_texts import Reading, Span, find_known, read_all
 from nacos_core.formats.masking.leaf import Leaf
 from nacos_core.formats.masking.leaves import read_leaves, read_piece_leaves
+from nacos_core.formats.masking.prose import find_in_prose, find_sentence
 from nacos_core.formats.masking.roles import PLACEHOLDER, Judged, Ties, are_tied, assign_roles, find_ties
 from nacos_core.formats.masking.secret_names import ROOT, Path, Role, is_secret, is_secret_name
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_text
@@ -105,6 +106,7 @@ def _read_secrets(content: str, type: str, known: Collection[str]) -> list[Secre
     if secrets is None:
         leaves = read_leaves(text, type)
         secrets = _scan(text, type, leaves, ROOT, 0)
+    secrets = list(_without_explanations(text, secrets))
     if text != content:
         secrets = list(_without_references(content, _merge(content, secrets)))
     if spans:
@@ -254,6 +256,22 @@ def _place_in_lines(text: str, root: Path, spans: Iterable[Span], kind: str = "t
             parents.append((indent, parent.child(line[3])))
             line = None
         yield Secret(start, end, parents[-1][1].identity, text[start:end], kind)
+
+
+def _without_explanations(text: str, secrets: list[Secret]) -> Iterator[Secret]:
+    """Read a comment such as ``# token lifetime, unit: seconds`` as a sentence, and not as a key with its value."""
+    for each in secrets:
+        start = find_sentence(text, (each.start, each.end), is_in_comment=each.is_in_comment)
+        if start is None:
+            yield each
+            continue
+        rest = text[each.end : each.end + _TRAILER_DISTANCE_CHARACTERS].partition("\n")[0]  # such as a host
+        for span in find_in_prose(text[start : each.end] + rest):
+            first, end = (start + at for at in span)
+            if first == each.start:  # the parser knows its end better
+                yield each
+            elif first < each.end:
+                yield Secret(first, end, each.place, text[first:end], is_in_comment=each.is_in_comment)
 
 
 def _place_known(content: str, leaves: list[Leaf] | None, spans: list[Span]) -> Iterator[Secret]:

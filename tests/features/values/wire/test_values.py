@@ -145,7 +145,7 @@ def test_rights_to_configurations_do_not_change_values(team):
     viewer, stranger = add_user(team, "sam", ("prod:*:*", "v")), add_user(team, "eve", ("test:*:*", "rw"))
 
     def listed(user):
-        return [each["value"] for each in user.do("GET", f"{VALUE}/list", namespaceId="prod")]
+        return [each["value"] for each in user.do("GET", f"{VALUE}/list", namespaceId="prod", reveal="true")]
 
     assert listed(developer) == ["plain-by-mistake", None, "db1"]
     assert listed(viewer) == ["******", None, "db1"]

@@ -83,7 +83,7 @@ def _describe(plan: _Plan, reader: Reader) -> Extraction:
 
 async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
     server = await open_server(admin)
-    listed = await values.list_values(admin, namespace)
+    listed = await values.list_values(admin, namespace, reveals=True)
     current = await config_plan.read_configs(server, await config_plan.list_keys(server, namespace))
     secrets = await _reveal_secrets(admin, namespace, listed)
     stored = _collect_texts(namespace, listed, secrets)

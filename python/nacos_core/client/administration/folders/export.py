@@ -134,8 +134,10 @@ async def _read_configs(server: AnyServer, namespaces: list[str]) -> dict[str, d
 async def _read_values(remote: Remote, read: _Read) -> None:
     for each in read.configs:
         try:
-            listed = await list_values(remote.admin, each)
+            listed = await list_values(remote.admin, each, reveals=True)
         except AccessDenied:
+            listed = None
+        if listed is None or any(it.is_hidden and it.namespace == each for it in listed):
             warn(f"the values of {each} are not written: the user may not read them")
             continue
         read.values[each] = {it.name: to_seed(it) for it in listed if it.namespace == each}

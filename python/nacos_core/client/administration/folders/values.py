@@ -101,7 +101,7 @@ async def compare_values(
     plan = ValuePlan()
     for namespace in namespaces:
         try:
-            listed = await values.list_values(admin, namespace)
+            listed = await values.list_values(admin, namespace, reveals=True)
         except AccessDenied:  # the user may have rights for only some groups
             if namespace in folder.value_paths:
                 raise

@@ -64,12 +64,9 @@ def _compare_contents(
 ) -> str:
     contents = _indent(old.content, new.content) if group in _MCP_GROUPS else (old.content, new.content)
     before, after = (each.decode(errors="replace") for each in contents)
-    if not reveals:
-        old_type = old.fields.get("type", "")
-        before, after = hiding.hide_pair(
-            before, after, new.fields.get("type", old_type), data_id, old_type, known=known
-        )
-    return unified(before, after, f"{data_id} before", f"{data_id} after", reveals=reveals)
+    old_type, names = old.fields.get("type", ""), (f"{data_id} before", f"{data_id} after")
+    type = new.fields.get("type", old_type)
+    return hiding.hidden_difference(before, after, type, data_id, *names, old_type, known, reveals=reveals)
 
 
 def _compare_values(edit: Edit, reveals: bool, known: Collection[str]) -> str:
@@ -97,10 +94,8 @@ def _compare_resources(edit: Edit, reveals: bool, known: Collection[str]) -> str
         contents = (old or b"", new or b"")
         contents = _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents
         before, after = (_read_text(each, reveals) for each in contents)
-        if not reveals:
-            before, after = hiding.hide_pair(before, after, "", "", known=known)
         names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
-        difference = unified(before, after, *names, reveals=reveals)
+        difference = hiding.hidden_difference(before, after, "", "", *names, known=known, reveals=reveals)
         parts.append(difference or "--- {}\n+++ {}\n".format(*names))  # an empty file has no lines
     return "".join(parts)
 

@@ -12,10 +12,11 @@ from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
-from nacos_core.features.config.api.viewing import SECRETS, Secrets, show
+from nacos_core.features.config.api.viewing import SECRETS, Secrets, find_known_secrets, show
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.formats.difference import content_name, unified
+from nacos_core.formats.masking.prose import hide_prose
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check, is_withheld, may
 from nacos_core.server.call import Call, Deferred
@@ -57,7 +58,7 @@ def list_events(call: Call, asked: ListEvents) -> Page:
     count, events = call.context.hub.configs.history(*asked.key, (asked.page_no - 1) * size, size)
     if is_withheld(call.context, call.request, asked.key):
         count, events = 0, []
-    items = [_describe(call, each) | (_message(each) if asked.has_messages else {}) for each in events]
+    items = [_describe(call, each) | (_message(call, each) if asked.has_messages else {}) for each in events]
     return page(items, count, asked.page_no, size)
 
 
@@ -273,18 +274,19 @@ def _describe(call: Call, event: HistoryEvent) -> dict[str, object]:
     }
 
 
-def _message(event: HistoryEvent) -> dict[str, object]:
-    return {"changeMessage": event.message or None}
+def _message(call: Call, event: HistoryEvent) -> dict[str, object]:
+    """The answers in the forms of Nacos have no types by which ``server/masking.py`` could find it."""
+    return {"changeMessage": hide_prose(event.message, find_known_secrets(call, event.namespace)) or None}
 
 
 def _describe_whole(call: Call, event: HistoryEvent) -> dict[str, object]:
-    newer = {"schema": event.config.schema, **_message(event)} if call.version == 3 else {}
+    newer = {"schema": event.config.schema, **_message(call, event)} if call.version == 3 else {}
     return _describe(call, event) | {
         **newer,
         "content": event.config.content.decode(),
         "encryptedDataKey": event.config.encrypted_data_key,
         "grayName": _gray_name(event),
-        "extInfo": _further_attributes(event.config, event),
+        "extInfo": _further_attributes(event.config, event, _message(call, event)["changeMessage"]),
     }
 
 
@@ -301,7 +303,7 @@ def _gray_name(event: HistoryEvent) -> str:
     return "" if event.gray is None else event.gray[0]
 
 
-def _further_attributes(config: ConfigView, event: HistoryEvent | None = None) -> str:
+def _further_attributes(config: ConfigView, event: HistoryEvent | None = None, message: object = None) -> str:
     """Return further attributes as a JSON text."""
     attributes = config.attributes()
     info = dict.fromkeys(_INFO_ORDER) | {
@@ -310,6 +312,6 @@ def _further_attributes(config: ConfigView, event: HistoryEvent | None = None) -
         "gray_name": event and _gray_name(event),
         "gray_rule": rule_text(event.gray) if event is not None and event.gray is not None else None,
         **{each.event_name: attributes[name] for name, each in ATTRIBUTES.items() if each.event_name},
-        "change_message": event and event.message,
+        "change_message": message,
     }
     return responses.to_json({name: value for name, value in info.items() if value}).decode()

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from nacos_core._core import HistoryEvent
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
@@ -259,11 +260,12 @@ class Delivery:
 
     async def _post(self, id: str, events: Sequence[Event]) -> NotDelivered | None:
         pause_seconds = _CHAT_PAUSE_SECONDS if self._is_chat else 0.0
+        known = self._host.state[Values].secret_texts
         async with self._receiver.turn:
             await self._wait_for_receiver()
             self._receiver.begin_request(self.target.name)
             try:
-                await self._sender.send(id, events)
+                await self._sender.send(id, [formats.hide(each, known(each.namespace)) for each in events])
             except NotDelivered as error:
                 self._receiver.pause(max(pause_seconds, error.pause_seconds))
                 return error

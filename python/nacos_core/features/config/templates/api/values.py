@@ -65,8 +65,16 @@ def _read_name(call: Call, text: str | None) -> str:
     return text
 
 
+_AGENT_WITHOUT_REVEAL: Final = "nacos-core/0.8.0"
+"""It cannot ask for the texts, and its exports would store the masks."""
+
+
 class InNamespace(Parameters):
     namespace: str = composed(_read_namespace, NAMESPACE_INPUT)
+
+
+class ShownValues(InNamespace):
+    reveals: bool = flag("reveal", "Show the passwords in plain values. The audit log records this.")
 
 
 class OneValue(InNamespace):
@@ -74,7 +82,7 @@ class OneValue(InNamespace):
 
 
 @endpoint(GET(*_paths("/list")), access="permission", response=list[NamedValue])
-async def list_values(call: Call, asked: InNamespace) -> list[NamedValue]:
+async def list_values(call: Call, asked: ShownValues) -> list[NamedValue]:
     """Return the values of a namespace and those that are shared with it, as far as the user may see them."""
     if not _has_any(call, asked.namespace, "v", "value") and not _edits_in(call, asked.namespace):
         check_right(call, "r", asked.namespace, ANY)
@@ -86,7 +94,7 @@ async def list_values(call: Call, asked: InNamespace) -> list[NamedValue]:
 
     await call.context.background.for_each(call.context.state[Values], add)
     found.sort(key=lambda each: (each.namespace != asked.namespace, each.namespace, each.name))
-    described = [await _describe(call, each, counts.get(each.reference, 0)) for each in found]
+    described = [await _describe(call, each, counts.get(each.reference, 0), asked.reveals) for each in found]
     if any(user[3] for user in call.context.hub.configs.find_users({each.reference for each in found})):
         await call.context.background.for_each(described, partial(_count_configs, call))
     return described
@@ -105,7 +113,7 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
         ValueVersion(
             each.revision,
             change_id=_find_change_id(call, each.revision),
-            text=await _show_text(call, value, each.text),
+            text=await _show_text(call, value, each.text, reveals=False),
             time=each.changed_ms,
             user=each.user,
             message=each.message,
@@ -113,19 +121,21 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
         )
         for each in value.versions[1:]
     ]
-    described = await _describe(call, value, users_count)
+    described = await _describe(call, value, users_count, reveals=False)
     _count_configs(call, described)
     return ValueDetails(described, users, history)
 
 
 @endpoint(POST(*_paths("/reveal")), access="permission", response=str, statuses=(404,))
 def reveal_value(call: Call, asked: OneValue) -> str:
-    """Return the text of a secret. This needs the rights `r` and `u`, and the audit log records it."""
-    check_right(call, "r", asked.namespace, asked.name)
-    check_right(call, "u", asked.namespace, asked.name)
-    if (value := call.context.state[Values].get(reference_of(asked.namespace, asked.name))) is None:
+    """Return the text of a value. A secret needs the rights `r` and `u`. The audit log records this."""
+    value = call.context.state[Values].get(reference_of(asked.namespace, asked.name))
+    if value is None or value.is_secret or not _may_read(call, value):
+        check_right(call, "r", asked.namespace, asked.name)
+        check_right(call, "u", asked.namespace, asked.name)
+    if value is None:
         raise _absent(asked)
-    call.note("value.reveal", f"{asked.namespace}:*:value/{asked.name}")
+    _note_reveal(call, value)
     return value.current.text or ""
 
 
@@ -290,23 +300,35 @@ def _may_read(call: Call, value: Value) -> bool:
     return any(has_right(call, "r", each, value.name) or _edits_in(call, each) for each in namespaces)
 
 
-async def _show_text(call: Call, value: Value, text: str | None) -> str | None:
-    """Return a text as the user may see it. For viewers, a plain value is hidden like one in a configuration."""
+async def _show_text(call: Call, value: Value, text: str | None, *, reveals: bool) -> str | None:
+    """Return a text as the user may see it. Readers get a text that only looks random, such as a commit."""
     if value.is_secret or text is None:
         return None
-    if _may_read(call, value):
-        return text
     known = call.context.state[Values].secret_texts(value.namespace)
-    return await call.compute(len(text), partial(hiding.hide_value, value.name, text, known))
+    if not _may_read(call, value):
+        return await call.compute(len(text), hiding.hide_value, value.name, text, known)
+    if call.request.headers.get("user-agent") == _AGENT_WITHOUT_REVEAL:
+        return text
+    if not await call.compute(len(text), hiding.is_evident_secret, value.name, text, known):
+        return text
+    if reveals:
+        _note_reveal(call, value)
+    return text if reveals else hiding.MASK
 
 
-async def _describe(call: Call, value: Value, users_count: int) -> NamedValue:
+def _note_reveal(call: Call, value: Value) -> None:
+    call.note("value.reveal", f"{value.namespace}:*:value/{value.name}")
+
+
+async def _describe(call: Call, value: Value, users_count: int, reveals: bool) -> NamedValue:
     current = value.current
+    text = await _show_text(call, value, current.text, reveals=reveals)
     return NamedValue(
         value.namespace,
         value.name,
         secret=value.is_secret,
-        text=await _show_text(call, value, current.text),
+        text=text,
+        is_hidden=text is not None and text != current.text,
         shared_with=list(current.shared_with),
         revision=current.revision,
         change_id=_find_change_id(call, current.revision),
