@@ -35,7 +35,7 @@ PYTHON_IN_VENV = "Scripts/python.exe" if IS_WINDOWS else "bin/python"
 TIMEOUT_SECONDS = 120
 PURE_SUFFIX = "-py3-none-any.whl"
 WORD = re.compile(r"[<>=!~]+[^\s,;()]*|[^\s,;()<>=!~]+")  # the build tools differ in the order of bounds
-ONLY_FOR_NODES = re.compile(r"(trio|bcrypt)\b(?!.*\bextra\b).*")
+ONLY_FOR_NODES = re.compile(r"(trio|bcrypt|jsonschema-rs)\b(?!.*\bextra\b).*")
 """Dependencies of the native wheels that the wheel for any platform has only in extras."""
 ONLY_NATIVE = re.compile(
     r"nacos_core(/_core\.(abi3\.so|pyd)|\.(dy)?libs/.*|/features/console/site/.*)|.*\.dist-info/sboms/.*"

@@ -163,6 +163,12 @@ class Overloaded(NacosCoreError):
     """Too many writes are pending. Nothing was written. Try again later."""
 
 
+class Busy(Overloaded):
+    """A check has no result yet, and nothing was written. Our clients repeat the request within their timeout."""
+
+    wire_kind = "busy"
+
+
 class DiskFull(NotReady):
     """The disk is full. Nothing was written. The node accepts writes again when there is free space."""
 

@@ -7,8 +7,7 @@ import pytest
 from nacos_core import ConfigRefused, ServerRefused, connect
 from nacos_core.client.administration import contents
 from nacos_core.features.config.api import contents as contents_api
-from nacos_core.features.config.tasks import syntax
-from nacos_core.features.config.tasks.validation import SchemaProcess
+from nacos_core.features.config.tasks import verdicts
 from support import stopped
 from support.migration_sides import treat_as_nacos
 from support.node_thread import NodeThread
@@ -111,9 +110,8 @@ def test_revealing_export_is_audited_in_pages(tmp_path, monkeypatch) -> None:
 
 def test_apply_checks_each_content_once_on_the_node(tmp_path, monkeypatch) -> None:
     checked: list[bytes] = []
-    find_verdict, check = syntax.find_verdict, SchemaProcess.check
-    monkeypatch.setattr(syntax, "find_verdict", lambda *it: checked.append(it[2]) or find_verdict(*it))
-    monkeypatch.setattr(SchemaProcess, "check", lambda own, it: checked.append(it.content) or check(own, it))
+    remember = verdicts.Verdicts._remember
+    monkeypatch.setattr(verdicts.Verdicts, "_remember", lambda *it: checked.append(it[2].content) or remember(*it))
     (folder := tmp_path / "git/configs").mkdir(parents=True)
     for number in range(COUNT):
         (folder / f"{number:02}.yaml").write_text(f"port: {number}\n")

@@ -86,7 +86,7 @@ def test_function_decides_on_the_objections(client):
 
 def test_content_that_is_not_checked_in_time_is_not_written(server):
     answer = publish(server, "a.yaml", LONG_BROKEN.removesuffix(BROKEN), {"Nacos-Receipt": "0"})
-    assert [each["code"] for each in answer.json["data"]["objections"]] == ["unchecked"]
+    assert (answer.status, "still checking a.yaml" in answer.text) == (503, True)
     assert server.config.get("a.yaml") is None
 
 
@@ -188,12 +188,6 @@ def test_remark_of_nacos_in_the_place_of_a_schema_checks_nothing(server, client)
     assert publish(server, "a.yaml", "pool: 5\n", schema="{see the wiki").status == 200
     assert client.config.set("a.yaml", "pool: 500\n").state == "done"
     assert client.config.schema("a.yaml").why_not_enforced == "it is no JSON Schema"
-
-
-def test_schema_is_refused_without_its_library(client, monkeypatch):
-    monkeypatch.setattr("nacos_core.features.config.tasks.validation.find_spec", lambda name: None)
-    with pytest.raises(nacos_core.ServerRefused, match=r"nacos-core\[schema\]"):
-        client.config.set("a.yaml", "pool: 5\n", schema=POOL, force=True)
 
 
 # --- imports

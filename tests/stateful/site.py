@@ -22,8 +22,9 @@ from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import ERROR_HEADER, RECEIPT_HEADER
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.accounts import tokens
-from nacos_core.features.config.tasks.validation import SchemaProcess, ValidationResult
+from nacos_core.features.config.tasks.verdicts import Verdicts
 from nacos_core.features.values.state import Values
+from nacos_core.formats.validation.schema import ValidationResult
 from nacos_core.node.runtime import Runtime
 from nacos_core.results.receipts import Receipt
 from nacos_core.testing.clock import wait_until_idle
@@ -55,7 +56,7 @@ async def _connect_by_need(session, run=Session.run):
     await run(session)
 
 
-async def _accept_syntax(process, subject):
+async def _accept_syntax(verdicts, subject, deadline=None):
     """Save the start of a process, whose verdict would only be a warning."""
     return ValidationResult.FITS, ""
 
@@ -70,7 +71,7 @@ class Site(ExitStack):
         # Clients renew their sessions by real time, so a session must outlast the skipped weeks.
         self.enter_context(patch.object(tokens, "_LIFE_MS_MAX", _SESSION_SECONDS * 1000))
         self.enter_context(patch.object(tokens.Tokens, "issue", _issue_lasting))
-        self.enter_context(patch.object(SchemaProcess, "check", _accept_syntax))
+        self.enter_context(patch.object(Verdicts, "find", _accept_syntax))
         self.server = self.enter_context(self._build_server(history_count))
         self.transport, self._clients = Transport(self.server), {}
         self.enter_context(self.transport.install())

@@ -126,12 +126,15 @@ export function encode(values: object): URLSearchParams {
 
 /** A read fails after this time. Otherwise the views of a frozen node would show its last state as the current one. */
 const READ_TIMEOUT_MS = 30_000;
+/** How long a request is repeated while the node has not ended its checks. It has written nothing then. */
+const BUSY_PATIENCE_MS = 60_000;
+const BUSY_PAUSE_MS = 200;
 
 /**
  * Send a request and return its response. Every failure is an `ApiError`. If the login has expired, the request waits
  * for the next one, so that nothing is lost.
  */
-async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET"): Promise<Response> {
+async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET", since = Date.now()): Promise<Response> {
   const headers = new Headers(init.headers);
   const token = login.token();
   if (token) headers.set("accessToken", token);
@@ -158,6 +161,10 @@ async function send(method: string, path: string, init: RequestInit = {}, isRead
     throw new ApiError(response.status, code, message, data.id);
   }
   if (response.ok) return response;
+  if (response.headers.get("Nacos-Error") === "busy" && Date.now() - since < BUSY_PATIENCE_MS) {
+    await new Promise((resolve) => setTimeout(resolve, BUSY_PAUSE_MS));
+    return send(method, path, init, isRead, since);
+  }
   const { code, message } = explain(await response.text());
   const error = new ApiError(response.status, code, message || t("status", { status: response.status }), 0, readReason(response, code, message));
   if (!error.isLoginNeeded) throw error;

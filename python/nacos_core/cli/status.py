@@ -55,6 +55,11 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
             for it in found.rejections
         ]
         out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
+    if found.violations:
+        out.heading("Contents that violate their schema: correct them, or remove the schema", "red")
+        out.text(*(f"{each.item.partition('/')[0]}: {each.text}" for each in found.violations[:_SHOWN_COUNT]))
+        if len(found.violations) > _SHOWN_COUNT:
+            out.text(f"and {len(found.violations) - _SHOWN_COUNT} more, which --json lists")
     _print_warnings(out, found.warnings)
     for title, changes in {"Open changes": found.open_changes, "Latest changes": found.latest_changes}.items():
         if changes:

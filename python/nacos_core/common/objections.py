@@ -29,7 +29,6 @@ type ObjectionCode = Literal[
     "omits-files",
     "not-atomic",
     "cuts-off",
-    "unchecked",
 ]
 _FORMER_CODES: Final = (
     *("unchecked", "loses-keys", "file-name", "stray-file", "other-namespace", "doubtful-secret", "copies-secret"),

@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.results.conversions import Names, OptionalTime, Time
 
 
@@ -218,6 +219,14 @@ class AttachedSchema(msgspec.Struct, rename="camel"):
     """The setting `--config-validation` of this server: off, warn or error."""
     why_not_enforced: str | None
     """Null if the server refuses contents that violate the schema, or if there is no schema."""
+
+
+class SchemaViolations(msgspec.Struct, rename="camel"):
+    """The stored contents that violate their schema."""
+
+    items: list[Diagnostic]
+    is_complete: bool
+    """False while the first search after a start of the member runs."""
 
 
 class FoundConfig(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

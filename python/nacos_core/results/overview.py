@@ -2,6 +2,7 @@
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.results.access import ClientLogin
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.config import DeliverySummary, StaleClient
@@ -31,10 +32,12 @@ class Overview(msgspec.Struct, rename="camel"):
     """Configurations that clients have applied with a warning. That is no trouble."""
     small_losses: list[TroubledService] = []
     """Services that still serve well, although failed instances were not replaced. That is no trouble."""
+    violations: list[Diagnostic] = []
+    """Stored contents that violate their schema."""
 
     @property
     def is_well(self) -> bool:
         """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
         is_stale = any(each.is_trouble for each in self.stale_clients)
         found = self.troubles, self.services, self.rejections, self.ended_logins, self.unchecked_instances, self.unknown
-        return not (is_stale or any(found))
+        return not (is_stale or self.violations or any(found))

@@ -6,6 +6,7 @@ import trio
 
 from nacos_core.formats.validation.schema_protocol import LENGTH_BYTES, SCHEMA_MEMORY_BYTES
 from nacos_core.system.helper_programs import HelperProgram, Limits
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
 from nacos_core.system.services import OpenProcess
 
@@ -33,8 +34,18 @@ class KeptProcess:
 
         Raises:
             OSError: the process cannot start.
-            ProcessEnded: it has exceeded a limit, or was killed.
+            ProcessEnded: the request has exceeded a limit, or a new process was killed.
         """
+        if self._process is not None:
+            has_ended = self._process.poll() is not None
+            try:
+                return await self._ask_once(request)
+            except ProcessEnded as ended:  # the kernel may have killed it at any time, which is no fault of the request
+                if not has_ended and PLATFORM.explain_exit(ended.code, self._cpu_seconds):
+                    raise
+        return await self._ask_once(request)
+
+    async def _ask_once(self, request: bytes) -> bytes:
         if self._process is None:
             limits = Limits(self._cpu_seconds, choose_memory_bytes())
             self._process = await self._program.start(self._open_process, limits)

@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 import trio
 
-from nacos_core.errors import ConfigRefused, NotReady
+from nacos_core.errors import Busy, ConfigRefused, NotReady
 from nacos_core.formats.keys.messages import LENGTH_BYTES, Question
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 from nacos_core.system.helper_programs import HelperProgram
@@ -82,6 +82,6 @@ async def _exchange(process: KeptProcess, request: bytes) -> bytes:
     except ProcessEnded as ended:
         if limit := PLATFORM.explain_exit(ended.code, KEYS_CPU_SECONDS):
             raise ConfigRefused(f"the keys cannot be read: {limit}") from None
-        raise NotReady(
+        raise Busy(
             f"the process that reads keys ended with code {ended.code}, and the log says why: try again"
         ) from None

@@ -174,6 +174,11 @@ KINDS: Final = {
         ),
     },
     "Data of a member": {
+        "schemas_unchecked": Kind(
+            "Configurations have a [schema](schemas.md#schemas), but this member cannot import their library. "
+            "It refuses their writes.",
+            "Install nacos-core again, with its dependencies.",
+        ),
         "copy_paused": Kind(
             "The cluster was restored from a backup, so webhooks, scheduled changes and rollouts are paused.",
             "If it replaces the original, run `nacos-core cluster resume` "

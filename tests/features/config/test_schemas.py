@@ -12,18 +12,13 @@ from typing import Any
 import pytest
 import trio
 
-from nacos_core import _core
 from nacos_core.common.strictness import Strictness
 from nacos_core.domain.config.attributes import ATTRIBUTES
-from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig
-from nacos_core.features.config.tasks.validation import CHECKS_WAITING_COUNT_MAX, ContentValidator, SchemaProcess
-from nacos_core.formats.validation.schema import SCHEMA_FAST_BYTES_MAX, SCHEMA_SLOW_BYTES_MAX, Subject, ValidationResult
+from nacos_core.errors import Busy, ConfigRefused, NotReady
+from nacos_core.features.config.tasks.verdicts import CHECKS_WAITING_COUNT_MAX, Verdicts
+from nacos_core.formats.validation.schema import SLOW_BYTES_MAX, Subject, ValidationResult
 from nacos_core.node import Node, run_node
-from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
-from nacos_core.replication.commands import Command
-from nacos_core.server.steps import Write
 from nacos_core.settings import Settings
 from nacos_core.system.services import OpenProcess
 from support.skipping_nodes import Machine, on_machine
@@ -63,17 +58,21 @@ def subject(type: str, schema: str, content: str) -> Subject:
 
 
 @asynccontextmanager
-async def a_process() -> AsyncIterator[SchemaProcess]:
-    process = SchemaProcess(trio.lowlevel.open_process)
-    try:
-        yield process
-    finally:
-        await process.close()
+async def a_process() -> AsyncIterator[Verdicts]:
+    verdicts = Verdicts(trio.lowlevel.open_process)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(verdicts.run)
+        yield verdicts
+        nursery.cancel_scope.cancel()
+
+
+def with_port(port: int) -> Subject:
+    return subject("json", PORT, json.dumps({"port": port}))
 
 
 async def checked(type: str, schema: str | dict[str, Any], content: str) -> tuple[ValidationResult, str]:
     async with a_process() as process:
-        return await process.check(subject(type, schema if isinstance(schema, str) else json.dumps(schema), content))
+        return await process.find(subject(type, schema if isinstance(schema, str) else json.dumps(schema), content))
 
 
 FITTING = [
@@ -200,48 +199,80 @@ async def test_expensive_check_ends_the_process_and_the_next_one_works(
         os.kill(paused, signal.SIGCONT)
 
     async with a_process() as process, trio.open_nursery() as nursery:
-        await process.check(subject("json", PORT, '{"port": 1}'))
+        await process.find(subject("json", PORT, '{"port": 1}'))
         os.kill(pid_of(process), signal.SIGSTOP)
         nursery.start_soon(stand_by, pid_of(process))
-        verdict, reason = await process.check(subject(type, schema, content))
+        verdict, reason = await process.find(subject(type, schema, content))
         assert verdict is ValidationResult.UNKNOWN
         assert why in reason
         assert turns > 5, "the check blocked the event loop"
-        assert await process.check(subject("json", PORT, '{"port": 1}')) == (ValidationResult.FITS, "")
+        assert await process.find(with_port(2)) == (ValidationResult.FITS, "")
+
+
+FITS = ValidationResult.FITS, ""
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGABRT])
+async def test_process_that_has_died_while_idle_is_replaced(number: int) -> None:
+    async with a_process() as process:
+        await process.find(with_port(1))
+        assert os.getsid(pid_of(process)) == pid_of(process), "Ctrl+C at the node's terminal must not reach it"
+        os.kill(pid_of(process), number)
+        await trio.to_thread.run_sync(os.waitid, os.P_PID, pid_of(process), os.WEXITED | os.WNOWAIT)
+        assert await process.find(with_port(2)) == FITS
+
+
+async def test_process_that_is_killed_during_a_check_gives_no_verdict() -> None:
+    started: list[trio.Process] = []
+
+    async def open_process(command: list[str], **options: Any) -> trio.Process:
+        started.append(await trio.lowlevel.open_process(command, **options))
+        if len(started) == 1:
+            started[0].kill()
+        return started[-1]
+
+    verdicts = Verdicts(open_process)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(verdicts.run)
+        with pytest.raises(Busy, match="ended with code -9"):
+            await verdicts.find(with_port(1))
+        assert await verdicts.find(with_port(1)) == FITS
+        nursery.cancel_scope.cancel()
 
 
 @on_machine
-async def test_killed_or_stopped_process_is_replaced(machine: Machine) -> None:
-    fitting = subject("json", PORT, '{"port": 1}')
+async def test_stopped_process_is_replaced_without_a_verdict(machine: Machine) -> None:
     async with a_process() as process:
-        await process.check(fitting)
-        assert os.getsid(pid_of(process)) == pid_of(process), "Ctrl+C at the node's terminal must not reach it"
-        os.kill(pid_of(process), signal.SIGTERM)
-        assert await process.check(fitting) == (ValidationResult.UNKNOWN, "the validation process ended with -15")
-        assert await process.check(fitting) == (ValidationResult.FITS, "")
+        await process.find(with_port(1))
         stopped = pid_of(process)
         os.kill(stopped, signal.SIGSTOP)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(machine.skip, 15, 1)
-            verdict = await process.check(fitting)
-        assert verdict == (ValidationResult.UNKNOWN, "the validation process did not respond within 15 s")
+            with pytest.raises(Busy, match="too little processor time"):
+                await process.find(with_port(2))
         with pytest.raises(ProcessLookupError):
             os.kill(stopped, 0)
-        assert await process.check(fitting) == (ValidationResult.FITS, "")
+        assert await process.find(with_port(2)) == FITS
 
 
-def pid_of(process: SchemaProcess) -> int:
-    assert process._process is not None
-    return process._process.pid
+async def test_retry_finds_the_verdict_of_a_check_that_had_no_time() -> None:
+    async with a_process() as process:
+        with pytest.raises(Busy, match="still checking a"):
+            await process.find(with_port(70_000), deadline=trio.current_time())
+        await process.find(with_port(1))  # it has waited behind the first one
+        assert (await process.find(with_port(70_000), trio.current_time()))[0] is ValidationResult.CONTENT
+
+
+def pid_of(verdicts: Verdicts) -> int:
+    assert verdicts._usual.process._process is not None
+    return verdicts._usual.process._process.pid
 
 
 async def test_check_without_an_interpreter_has_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", "")
-    verdict, reason = await checked("json", PORT, "{}")
-    assert (verdict, reason) == (
-        ValidationResult.UNKNOWN,
-        "there is no Python interpreter to start the validation process",
-    )
+    async with a_process() as process:
+        with pytest.raises(NotReady, match="there is no Python interpreter to start the validation process"):
+            await process.find(with_port(1))
 
 
 # --- validation before the log
@@ -315,13 +346,14 @@ async def test_without_validation_any_schema_is_stored(caplog: pytest.LogCapture
     assert caplog.messages == []
 
 
-async def test_process_that_cannot_start_refuses_the_content() -> None:
+async def test_process_that_cannot_start_is_no_fault_of_the_content() -> None:
     async with a_node(Strictness.ERROR, no_process) as node:
         await node.config.publish("a", "{}", type="text")
-        with pytest.raises(ConfigRefused, match=r"cannot be checked as json: no more processes$"):
-            await node.config.publish("a", "{}", type="json")
-        with pytest.raises(ConfigRefused, match=r"cannot be checked against its schema: no more processes$"):
-            await node.config.publish("a", "{}", type="json", schema="{}")
+        for schema in (None, "{}"):
+            with pytest.raises(NotReady, match=r"the server cannot check contents: no more processes$"):
+                await node.config.publish("a", "{}", type="json", schema=schema)
+    async with a_node(Strictness.WARN, no_process) as node:
+        await node.config.publish("a", "{}", type="json")
 
 
 async def no_process(*_: object, **__: object) -> trio.Process:
@@ -331,75 +363,46 @@ async def no_process(*_: object, **__: object) -> trio.Process:
 async def test_process_ends_with_the_node() -> None:
     async with a_node() as node:
         await node.config.publish("a", "{}", type="json", schema="{}")
-        pid = pid_of(node._context.own(ContentValidator)._large.process)
+        pid = pid_of(node._context.own(Verdicts))
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
 
 
-@pytest.mark.parametrize("strictness", [Strictness.WARN, Strictness.ERROR])
-async def test_schema_needs_its_library(strictness: Strictness, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "jsonschema_rs", None)
-    async with a_node(strictness) as node:
-        with pytest.raises(ConfigRefused, match=r"install nacos-core\[schema\]$"):
-            await node.config.publish("a", "{}", type="json", schema="{}")
-        await node.config.publish("a", "{}", type="json")
+async def test_long_content_is_checked_against_its_schema() -> None:
+    async with a_node(Strictness.OFF) as node:
+        for type in ("json", "yaml"):
+            await node.config.publish("a", json.dumps({"port": 1, "a": "x" * 1_100_000}), type=type, schema=PORT)
+            with pytest.raises(ConfigRefused, match="at /port"):
+                await node.config.publish("a", json.dumps({"port": "x" * 1_100_000}), type=type)
+        with pytest.raises(ConfigRefused, match=r"against its schema: .* the limit for yaml is 3145728$"):
+            await node.config.publish("a", "port: 1" + " " * SLOW_BYTES_MAX, type="yaml")
 
 
-async def test_too_long_content_is_refused_but_its_schema_is_checked() -> None:
-    long = json.dumps("x" * SCHEMA_FAST_BYTES_MAX)
-    async with a_node() as node:
-        with pytest.raises(ConfigRefused, match=r"json of more than 1048576 bytes takes too long$"):
-            await node.config.publish("a", long, type="json", schema="{}")
-        with pytest.raises(ConfigRefused, match="cannot be used"):
-            await node.config.publish("a", long, type="json", schema="{")
-        with pytest.raises(ConfigRefused, match=r"yaml of more than 262144 bytes takes too long$"):
-            await node.config.publish("a", "a: " + "x" * SCHEMA_SLOW_BYTES_MAX, type="yaml", schema="{}")
-
-
-class Gate:
-    """A ``ContentValidator`` that notes the results of its checks."""
-
-    def __init__(self) -> None:
-        self.results: list[NacosCoreError | None] = []
-        hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        state = make_state_machine(hub, lambda: 1)
-        self.gate = ContentValidator(Strictness.ERROR, state, lambda: None, trio.lowlevel.open_process)
-
-    def list_work(self, command: Command) -> list[Any]:
-        return [each for each in self.gate.check([Write(command, "embedded", None).begin()]) if each]
-
-    async def check(self, content: str, schema: str = PORT) -> None:
-        (work,) = self.list_work(PublishConfig("public", "G", "a", content.encode(), "json", schema=schema))
-        try:
-            self.results.append(await work())
-        except NacosCoreError as error:
-            self.results.append(error)
-
-
-async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
-    world = Gate()
-    assert world.list_work(PublishConfig("public", "G", "a", b"{}", "text")) == []
-    assert world.list_work(RemoveConfig("public", "G", "a")) == []
+async def test_full_queue_refuses_further_contents() -> None:
+    verdicts = Verdicts(trio.lowlevel.open_process)
     async with trio.open_nursery() as running:
         async with trio.open_nursery() as waiting:
-            for _ in range(CHECKS_WAITING_COUNT_MAX):
-                waiting.start_soon(world.check, '{"port": 1}')
+            for port in range(CHECKS_WAITING_COUNT_MAX):
+                waiting.start_soon(verdicts.find, with_port(port))
             await trio.testing.wait_all_tasks_blocked()
-            await world.check('{"port": 1}')
-            assert [type(each) for each in world.results] == [Overloaded]
-            running.start_soon(world.gate.run)
+            with pytest.raises(Busy, match="too many contents wait"):
+                await verdicts.find(with_port(-1))
+            running.start_soon(verdicts.run)
+        assert await verdicts.find(with_port(-1)) == FITS
         running.cancel_scope.cancel()
-    assert world.results[1:] == [None] * CHECKS_WAITING_COUNT_MAX
 
 
 async def test_stopping_node_refuses_waiting_checks() -> None:
-    world = Gate()
+    verdicts = Verdicts(trio.lowlevel.open_process)
+
+    async def fail(checked: Subject) -> None:
+        with pytest.raises(NotReady, match="stopping"):
+            await verdicts.find(checked)
+
     async with trio.open_nursery() as nursery, trio.open_nursery() as running:
-        running.start_soon(world.gate.run)
-        nursery.start_soon(world.check, "1", branching("allOf"))
-        await trio.testing.wait_all_tasks_blocked(0.05)
-        nursery.start_soon(world.check, '{"port": 1}')
-        await trio.testing.wait_all_tasks_blocked(0.05)
+        running.start_soon(verdicts.run)
+        for each in (subject("json", branching("allOf"), "1"), with_port(1)):
+            nursery.start_soon(fail, each)
+            await trio.testing.wait_all_tasks_blocked(0.05)
         running.cancel_scope.cancel()
-    await world.check('{"port": 1}')
-    assert [type(each) for each in world.results] == [NotReady] * 3
+    await fail(with_port(1))

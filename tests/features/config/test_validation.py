@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from nacos_core.common.strictness import Strictness
 from nacos_core.errors import ConfigRefused, Overloaded, SettingsError
 from nacos_core.formats.validation import schema_process
-from nacos_core.formats.validation.schema import TYPES
+from nacos_core.formats.validation.schema import SLOW_BYTES_MAX
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings, load
@@ -92,7 +92,7 @@ def test_syntax_error_names_the_line_and_quotes_nothing(type: str, content: str,
         ({"additionalProperties": False, "properties": {"a": {}}}, "the schema does not allow this property"),
         ({"unevaluatedProperties": False}, "the schema does not allow this property"),
         ({"propertyNames": {"maxLength": 3}}, "the schema does not allow this name"),
-        ({"additionalProperties": {"type": "string"}}, 'value is not of type "string"'),
+        ({"additionalProperties": {"type": "boolean"}}, 'value is not of type "boolean"'),
     ],
 )
 @pytest.mark.parametrize(
@@ -169,15 +169,20 @@ async def test_repeated_key_is_refused_with_both_lines() -> None:
             await node.config.publish("a", "db:\n  host: a\nthreads: 4\ndb:\n  port: 5\n", type="yaml")
 
 
-async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.WARNING, "nacos_core.features.config.subjects")
+@pytest.mark.parametrize(
+    ("type", "content", "why"),
+    [
+        ("yaml", "".join(f"key{number}: {'x' * 300}\n" for number in range(1000)) + "broken: [1", "a closing bracket"),
+        ("toml", f"a = '{'x' * 300_000}'\na = 1", "Cannot overwrite a value"),
+        ("json", f'{{"a": "{"x" * 1_100_000}", "a": 1}}', "a key is repeated"),
+        ("yaml", "a: b" + " " * SLOW_BYTES_MAX, "cannot be checked as yaml: .* the limit for yaml is 3145728"),
+    ],
+    ids=["yaml", "toml", "json", "beyond the limit"],
+)
+async def test_long_content_is_never_published_unchecked(type: str, content: str, why: str) -> None:
     async with a_node(Strictness.ERROR) as node:
-        await node.config.publish("a", "a: b: c" + " " * TYPES["yaml"], type="yaml")
-        assert caplog.messages == [
-            f"content is too long to be validated: type=yaml limit_bytes={TYPES['yaml']} config=public/DEFAULT_GROUP/a"
-        ]
-        with pytest.raises(ConfigRefused, match=r"^content is not json"):
-            await node.config.publish("a", "{" + " " * 2 * 1024 * 1024, type="json")
+        with pytest.raises(ConfigRefused, match=why):
+            await node.config.publish("a", content, type=type)
 
 
 async def no_process(*_: object, **__: object) -> trio.Process:
@@ -192,7 +197,7 @@ async def test_without_validation_nothing_is_started() -> None:
 
 async def test_small_content_does_not_wait_for_a_long_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """The process for large contents never answers here."""
-    monkeypatch.setattr("nacos_core.features.config.tasks.validation.CHECKS_WAITING_BYTES_MAX", 50_000)
+    monkeypatch.setattr("nacos_core.features.config.tasks.verdicts.CHECKS_WAITING_BYTES_MAX", 50_000)
     started: list[trio.Process] = []
 
     async def open_process(command: list[str], **options: Any) -> trio.Process:
@@ -210,7 +215,7 @@ async def test_small_content_does_not_wait_for_a_long_check(monkeypatch: pytest.
             await node.config.publish("small", f"a: {number}", type="yaml")
         assert node.config.get("long") is None
         with pytest.raises(Overloaded, match="too many contents wait to be checked"):
-            await node.config.publish("more", long, type="yaml")
+            await node.config.publish("more", f"{long}x", type="yaml")
         nursery.cancel_scope.cancel()
 
 

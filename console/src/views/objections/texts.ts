@@ -40,7 +40,6 @@ export const t = textsOf({
     "The secret {name} begins or ends with white space, which nobody can see later.",
     "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",
   ],
-  "unchecked": ["The syntax of {name} could not be checked, because {why}.", "无法检查 {name} 的语法：{why}。"],
   "undoes-change": ["This would undo a later change of {name}.", "此操作会撤销 {name} 之后的更改。"],
   "unencrypted": ["The name {name} promises an encryption, but the content would be stored as plain text.", "名称 {name} 表示内容已加密，但内容将以明文存储。"],
   "unfilled-reference": [

@@ -13,7 +13,7 @@ from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSup
 from nacos_core.client.troubles import Trouble
 from nacos_core.errors import NacosCoreError
 from nacos_core.results.access import LoginReport
-from nacos_core.results.config import FoundDeliveries
+from nacos_core.results.config import FoundDeliveries, SchemaViolations
 from nacos_core.results.naming import Attention, UncheckedInstances
 from nacos_core.results.overview import Overview
 
@@ -38,6 +38,7 @@ async def collect(remote: Remote, namespace: str) -> Overview:
     async with anyio.create_task_group() as tasks:  # each part waits for silent members
         for name, add in parts.items():
             tasks.start_soon(run, name, add)
+        tasks.start_soon(run, "schemas", _add_violations)
         tasks.start_soon(run, "logins", _add_logins)
         tasks.start_soon(run, "health checks", _add_unchecked)
     if all(isinstance(errors.get(name), AccessDenied) for name in parts):
@@ -80,6 +81,16 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")
     if len(overview.rejections) == len(found.items) < found.total_count:  # the rejected ones come first
         overview.unknown.append("rejections: there are more than these")
+
+
+async def _add_violations(remote: Remote, namespace: str, overview: Overview) -> None:
+    try:
+        found = await remote.get("/nacos/v3/console/cs/config/schema/violations", SchemaViolations)
+    except AccessDenied, NotSupported, NoSuchRoute:  # the part for rejections reports a refusal
+        return
+    overview.violations = [each for each in found.items if namespace in ("", each.item.partition("/")[0])]
+    if not found.is_complete:
+        overview.unknown.append("schemas: the member is still checking the stored contents")
 
 
 async def _add_logins(remote: Remote, namespace: str, overview: Overview) -> None:

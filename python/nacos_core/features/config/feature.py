@@ -49,6 +49,8 @@ from nacos_core.features.config.tasks.protections import check_protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.tasks.validation import ContentValidator
+from nacos_core.features.config.tasks.verdicts import Verdicts
+from nacos_core.features.config.tasks.violations import Violations
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard, may_be_template
@@ -65,9 +67,8 @@ def _open(host: Host) -> None:
     host.keep(ConfigCommands(host.hub.configs.get))
     host.keep(ReportService(host))
     host.keep(FileService(host))
-    strictness = host.settings.config_validation
-    validator = ContentValidator(strictness, context.state, host.process_events, host.open_process)
-    host.keep_running("schemas", host.keep(validator).run)
+    host.keep_running("schemas", host.keep(Verdicts(host.open_process)).run)
+    context.standing.sources.append(host.keep(Violations(context)).list_troubles)
     host.keep(Comparer())
     host.keep(OriginKeeper(host))
 
@@ -83,12 +84,13 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("secrets", may_be_template, PlaceGuard(context).check)
     yield Step("validation", is_not_plain, one_by_one(partial(check_protections, context.state)))
     is_off = host.settings.config_validation is Strictness.OFF
-    yield Step("validation", is_not_plain if is_off else always, context.own(ContentValidator).check)
+    yield Step("validation", is_not_plain if is_off else always, ContentValidator(context).check)
     yield Step("orphans", is_not_plain, one_by_one(OrphanRemover(context).watch))
 
 
 async def _start(host: Host) -> None:
     take_plain_publications(host)
+    host.keep_running("violations", host.context.own(Violations).run)
     settings, replica = host.settings, host.raft.replica
     defaults = QuotaSettings(settings, host.context.state[Quotas], host.proposer, replica)
     await defaults.start(host.tasks("quotas", restarts=True))

@@ -1,6 +1,5 @@
 """Chooses the check that an edit of a configuration needs (docs/reference/schemas.md)."""
 
-import logging
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import CommandRefused
@@ -10,8 +9,6 @@ from nacos_core.formats.validation.schema import DOCUMENT_TYPES, TYPES, Subject
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-
-_logger = logging.getLogger(__name__)
 
 
 def plan_check(hub: Hub, edit: ConfigEdit, filler: Filler) -> Subject | None:
@@ -26,11 +23,6 @@ def plan_check(hub: Hub, edit: ConfigEdit, filler: Filler) -> Subject | None:
         except CommandRefused:
             return None  # so it is when it is applied
     schema = new.schema if new.schema and not new.schema.isspace() else ""
-    if not schema and len(content) > TYPES.get(type, len(content)):
-        _logger.warning(
-            "content is too long to be validated: type=%s limit_bytes=%d config=%s/%s/%s", type, TYPES[type], *key
-        )
-        return None
     sets_schema = new.schema_source == "command" and new.schema is not None
     formal = hub.configs.get(*key) if schema and new.schema_source == "formal version" else None
     is_evading = formal is not None and formal.type in DOCUMENT_TYPES and type not in DOCUMENT_TYPES

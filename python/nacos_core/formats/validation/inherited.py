@@ -28,7 +28,9 @@ def is_inherited(type: str, old: bytes, new: bytes) -> bool:
     old_lines, new_lines = old.splitlines(), new.splitlines()
     has_met = False
     """Whether both versions have failed at the same place."""
-    for number in range(min(_ROUNDS_COUNT_MAX, _WORK_BYTES_MAX // (len(old) + len(new)))):
+    if not (rounds_count := min(_ROUNDS_COUNT_MAX, _WORK_BYTES_MAX // (len(old) + len(new)))):
+        return False
+    for number in range(rounds_count):
         if (new_at := _find_fault(type, new_lines)) is None:
             return True
         if (old_at := _find_fault(type, old_lines)) is None:

@@ -16,34 +16,15 @@ from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
 from nacos_core.common.wording import Message
 from nacos_core.errors import ConfigRefused
-from nacos_core.limits import CONTENT_CHARACTERS_MAX
 
-CONTENT_BYTES_MAX: Final = 4 * CONTENT_CHARACTERS_MAX
-"""Maximum UTF-8 length of a content with the maximum number of characters."""
-VALIDATION_SLOW_BYTES_MAX: Final = 256 * 1024
-"""Longer YAML and TOML contents are not checked against their type. JSON, XML and properties have no such limit."""
-SCHEMA_FAST_BYTES_MAX: Final = 1024 * 1024
-"""Longer JSON contents are not checked against a JSON Schema."""
-SCHEMA_SLOW_BYTES_MAX: Final = 256 * 1024
-"""Longer YAML and TOML contents are not checked against a JSON Schema."""
+SLOW_BYTES_MAX: Final = 3 * 1024 * 1024
+"""Longer YAML and TOML cannot be checked: 1 MiB of YAML takes up to 5 s and 75 MiB. Other types have no such limit."""
 CHECK_SMALL_BYTES: Final = 8 * 1024
 """Contents up to this size without a JSON Schema are validated in milliseconds. They never wait for slow checks."""
-
-
-TYPES: Final = {
-    "json": CONTENT_BYTES_MAX,
-    "properties": CONTENT_BYTES_MAX,
-    "toml": VALIDATION_SLOW_BYTES_MAX,
-    "xml": CONTENT_BYTES_MAX,
-    "yaml": VALIDATION_SLOW_BYTES_MAX,
-}
-"""Types that can be validated, with the maximum length of the content."""
-DOCUMENT_TYPES: Final = {
-    "json": SCHEMA_FAST_BYTES_MAX,
-    "toml": SCHEMA_SLOW_BYTES_MAX,
-    "yaml": SCHEMA_SLOW_BYTES_MAX,
-}
-"""Types that can be validated against a JSON Schema, with the maximum length of the content."""
+TYPES: Final = ("json", "properties", "toml", "xml", "yaml")
+"""Types that can be validated."""
+DOCUMENT_TYPES: Final = ("json", "toml", "yaml")
+"""Types that can be validated against a JSON Schema."""
 
 
 class ValidationResult(StrEnum):
@@ -57,9 +38,17 @@ class ValidationResult(StrEnum):
     CONTENT = "content"
     """The content does not match the schema."""
     UNKNOWN = "unknown"
-    """The check needs more time or memory than allowed."""
+    """The content exceeds a limit of length, processor time or memory. That counts as invalid."""
     EVADED = "evaded"
     """The content has another type than before, to which the schema does not apply."""
+    SLIP = "slip"
+    """The content is valid, but applications would miss settings that the replaced one has."""
+    UNABLE = "unable"
+    """The library for schemas cannot be imported. That says nothing about the content."""
+
+
+type Verdict = tuple[ValidationResult, str]
+"""With its reason."""
 
 
 class Subject(msgspec.Struct, frozen=True):
@@ -79,19 +68,20 @@ class Subject(msgspec.Struct, frozen=True):
     """The new type, if the stored schema applies to the stored type but not to this one."""
     mask: str = ""
     """Stands for texts that are unknown here. A text that contains it violates no schema."""
+    replaced: bytes | None = None
+    """The content to compare with for slips; empty if there is none. None: look for no slips."""
 
     @property
     def too_long(self) -> str | None:
-        """Return why the content is too long to check it against its schema, or None."""
-        bytes_max = DOCUMENT_TYPES.get(self.type) if self.schema else None
-        if bytes_max is None or len(self.content) <= bytes_max:
+        """Return why the content is too long to be checked, or None."""
+        if self.type not in ("toml", "yaml") or len(self.content) <= SLOW_BYTES_MAX:
             return None
-        return f"{self.type} of more than {bytes_max} bytes takes too long"
+        return f"it has {len(self.content)} bytes, and the limit for {self.type} is {SLOW_BYTES_MAX}"
 
     @property
     def is_small(self) -> bool:
         """Return whether the check is certain to take only milliseconds."""
-        return not self.schema and len(self.content) <= CHECK_SMALL_BYTES
+        return not self.schema and max(len(self.content), len(self.replaced or b"")) <= CHECK_SMALL_BYTES
 
 
 def is_schema(text: str | None) -> bool:

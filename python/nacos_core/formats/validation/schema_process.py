@@ -2,29 +2,29 @@
 
 It checks contents against their type and a JSON Schema. No library limits the cost of that: recursive schemas can take
 exponential time, and deep nesting can overflow the stack. Here the kernel limits processor time and memory, and ends
-only this process. The node then starts a new one (``features/config/tasks/validation.py``).
+only this process. The node then starts a new one (``features/config/tasks/verdicts.py``).
 
-Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
+Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has its time and a content.
 With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
 (``validation/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
 never loads anything from the network.
 """
 
-import base64
 import json
 import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
+from nacos_core.formats.binding.schema_shapes import SchemaShapes
 from nacos_core.formats.documents import blank_rule_comments, decode_json, explain_offset, load_toml
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.formats.spaces import add_hint
+from nacos_core.formats.validation.conformance import Conformance, as_json
 from nacos_core.formats.validation.property_rules import find_malformed_escape
 from nacos_core.system.platforms import PLATFORM
 
@@ -37,10 +37,6 @@ _REASON_CHARACTERS_MAX: Final = 300
 _PATTERN_HINT: Final = ": patterns must be small, without look-around and backreferences"
 _SCHEMAS_COUNT: Final = 8
 """Number of compiled schemas to cache. An import often has many contents with the same schema."""
-_YAML_BYTES_PER_SECOND: Final = 64 * 1024
-"""Parsing gets one more second of processor time for this much YAML."""
-_NAMES_BYTES_MAX: Final = 1024 * 1024
-"""Longer JSON is not searched for repeated keys, because that could exceed the processor time."""
 _PLACES_COUNT_MAX: Final = 3
 """Lines that an error lists for a name that it withholds."""
 
@@ -52,12 +48,14 @@ class _CheckFailed(Exception):
 @lru_cache(_SCHEMAS_COUNT)
 def _validator(text: str) -> jsonschema_rs.Validator:
     """Compile a schema. Raise ``_CheckFailed`` if it is invalid."""
-    import jsonschema_rs
-
+    try:
+        import jsonschema_rs
+    except ImportError as error:
+        raise _CheckFailed("unable", _cut(f"the library jsonschema-rs cannot be imported ({error})")) from None
     try:
         schema = msgspec.json.decode(text)
     except (msgspec.DecodeError, RecursionError) as error:
-        raise _CheckFailed("schema", f"it is not JSON: {error}") from None
+        raise _CheckFailed("schema", f"it is not JSON: {add_hint(error, text)}") from None
 
     def compile(mask: str | None) -> jsonschema_rs.Validator:
         # This engine matches in linear time. It does not support patterns with look-around, which are refused.
@@ -137,8 +135,7 @@ def _check_names(content: bytes) -> None:
             lines = _find_lines(name, content.decode())[:_PLACES_COUNT_MAX]
             raise Malformed("a key is repeated" + (f" (see line {' or '.join(map(str, lines))})" if lines else ""))
 
-    if len(content) <= _NAMES_BYTES_MAX:
-        json.loads(content, object_pairs_hook=check, parse_int=len, parse_float=len)
+    json.loads(content, object_pairs_hook=check, parse_int=len, parse_float=len)
 
 
 def _check_xml(content: bytes) -> None:
@@ -163,62 +160,36 @@ def _check_properties(content: bytes) -> None:
         raise explain_offset(content, offset, "\\u must be followed by four hexadecimal digits")
 
 
-def _extend_timer(content: bytes) -> AbstractContextManager[None]:
-    """A parser in Python needs about a second for the longest YAML."""
-    return PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND)
-
-
 def _check_yaml(content: bytes) -> None:
     from nacos_core.formats.validation import yaml_rules
 
-    with _extend_timer(content):
-        yaml_rules.check(content.decode())
+    yaml_rules.check(content.decode())
 
 
-def _parse_json(content: bytes) -> Iterable[Any]:
+def _parse_json(content: bytes) -> list[Any]:
     content = blank_rule_comments(content)
     value = decode_json(content)
     _check_names(content)
     return [value]
 
 
-def _parse_toml(content: bytes) -> Iterable[Any]:
-    return [_as_json(_read_toml(content))]
+def _parse_toml(content: bytes) -> list[Any]:
+    return [as_json(_read_toml(content))]
 
 
 def _read_toml(content: bytes) -> dict[str, Any]:
     return load_toml(content.decode())
 
 
-def _parse_yaml(content: bytes) -> Iterable[Any]:
+def _parse_yaml(content: bytes) -> list[Any]:
     from nacos_core.formats.validation import yaml_rules
     from nacos_core.formats.yaml_values import CONSTRUCTION_ERRORS, construct
 
-    with _extend_timer(content):
-        roots = yaml_rules.read(content.decode())
+    roots = yaml_rules.read(content.decode())
     try:
-        return [_as_json(construct(root)) for root in roots]
+        return [as_json(construct(root)) for root in roots]
     except CONSTRUCTION_ERRORS:
         raise _CheckFailed("content", "it has a key or a value that JSON cannot express") from None
-
-
-def _as_json(value: Any) -> Any:
-    """Convert values of YAML and TOML that JSON does not have to text."""
-    match value:
-        case None | bool() | int() | float() | str():
-            return value
-        case dict():
-            return {_as_key(key): _as_json(each) for key, each in value.items()}
-        case list() | tuple() | set():
-            return [_as_json(each) for each in value]
-        case bytes():
-            return base64.b64encode(value).decode()
-        case _:
-            return value.isoformat() if hasattr(value, "isoformat") else str(value)
-
-
-def _as_key(key: Any) -> str:
-    return key if isinstance(key, str) else msgspec.json.encode(_as_json(key)).decode().strip('"')
 
 
 _CHECKERS: Final[dict[str, Callable[[bytes], object]]] = {
@@ -228,19 +199,18 @@ _CHECKERS: Final[dict[str, Callable[[bytes], object]]] = {
     "xml": _check_xml,
     "yaml": _check_yaml,
 }
-_PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
+_PARSERS: Final[dict[str, Callable[[bytes], list[Any]]]] = {
     "json": _parse_json,
     "yaml": _parse_yaml,
     "toml": _parse_toml,
 }
 
 
-def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]:
+def _check(type: str, schema: str, content: bytes, mask: str, replaced: bytes | None) -> tuple[str, str]:
     validator = _validator(schema) if schema else None
-    documents: Iterable[Any] = ()
     try:
         if validator is not None and type in _PARSERS:
-            documents = _PARSERS[type](content)
+            _validate(validator, type, schema, content, mask)
         elif type:
             _CHECKERS[type](content)
     except RecursionError:
@@ -248,32 +218,33 @@ def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]
     except UnicodeDecodeError:
         raise _CheckFailed("type", "it is not UTF-8") from None
     except Malformed as error:
-        raise _CheckFailed("type", add_hint(str(error), content.decode(errors="replace"))) from None
-    if validator is not None:
-        _validate(documents, validator, schema, content, mask)
+        raise _CheckFailed("type", add_hint(error, content)) from None
+    if replaced is not None:
+        from nacos_core.formats.validation.slips import find_slip
+
+        if slip := find_slip(type, replaced.decode(errors="replace"), content.decode()):
+            return "slip", slip
     return "fits", ""
 
 
-def _validate(
-    documents: Iterable[Any], validator: jsonschema_rs.Validator, schema: str, content: bytes, mask: str
-) -> None:
-    """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
-    import jsonschema_rs
-
-    for document in documents:
-        try:
-            validator.validate(document)
-        except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
-            errors = validator.iter_errors(document) if mask else [error]
-            for each in errors:
-                if not (mask and isinstance(each.instance, str) and mask in each.instance):
-                    raise _CheckFailed("content", _describe_violation(each, schema, content)) from None
+def _validate(validator: jsonschema_rs.Validator, type: str, schema: str, content: bytes, mask: str) -> None:
+    documents = _PARSERS[type](content)
+    if found := Conformance(validator, _describe_schema(schema), mask).find_violation(type, content, documents):
+        profile = f", with the profile of document {found.document}" if found.document else ""
+        raise _CheckFailed("content", _describe_violation(found.error, schema, content) + profile)
 
 
-def find_verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[str, str]:
+@lru_cache(_SCHEMAS_COUNT)
+def _describe_schema(text: str) -> SchemaShapes:
+    return SchemaShapes(msgspec.json.decode(text))
+
+
+def find_verdict(
+    type: str, schema: str, content: bytes, mask: str = "", replaced: bytes | None = None
+) -> tuple[str, str]:
     """Return a ``ValidationResult`` and its reason."""
     try:
-        return _check(type, schema, content, mask)
+        return _check(type, schema, content, mask, replaced)
     except _CheckFailed as error:
         verdict, text = error.args
         return verdict, text
@@ -300,11 +271,13 @@ def _read(stream: BinaryIO) -> bytes | None:
 
 
 def main(cpu_seconds: float) -> None:
-    """Answer requests until stdin is closed. The kernel ends the process if a check exceeds ``cpu_seconds``."""
+    """Answer requests until stdin is closed. The kernel ends the process if a check exceeds its processor time."""
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:
         PLATFORM.set_work_timer(cpu_seconds)
-        answer = msgspec.msgpack.encode(find_verdict(*msgspec.msgpack.decode(request)))
+        allowed_seconds, *arguments = msgspec.msgpack.decode(request)
+        PLATFORM.set_work_timer(allowed_seconds)
+        answer = msgspec.msgpack.encode(find_verdict(*arguments))
         PLATFORM.set_work_timer(0)
         answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
         answers.flush()

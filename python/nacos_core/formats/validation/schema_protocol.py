@@ -4,12 +4,13 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.formats.validation.schema import Subject, ValidationResult
+from nacos_core.formats.validation.schema import SLOW_BYTES_MAX, Subject, ValidationResult
 from nacos_core.system.helper_programs import HelperProgram, Limits
 from nacos_core.system.platforms import PLATFORM
 
 SCHEMA_CPU_SECONDS: Final = 1.0
-"""Processor time for one check, plus some for long YAML. The validation process is ended after that."""
+"""Processor time for one check, and for each ``SCHEMA_BYTES_PER_SECOND``. The process is ended after that."""
+SCHEMA_BYTES_PER_SECOND: Final = 64 * 1024
 SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
 """Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
 LENGTH_BYTES: Final = 4
@@ -27,13 +28,23 @@ def choose_limits() -> Limits:
     return Limits(SCHEMA_CPU_SECONDS, SCHEMA_MEMORY_BYTES)
 
 
+def allow_seconds(subject: Subject) -> float:
+    """Return the processor time for a check."""
+    size = min(len(subject.content), SLOW_BYTES_MAX) if subject.type else 0
+    return SCHEMA_CPU_SECONDS * (1 + size // SCHEMA_BYTES_PER_SECOND)
+
+
+def list_arguments(subject: Subject) -> tuple[str, str, bytes, str, bytes | None]:
+    """Return the arguments of ``schema_process.find_verdict``."""
+    return subject.type, subject.schema, subject.content if subject.type else b"", subject.mask, subject.replaced
+
+
 def write_request(subject: Subject) -> bytes:
     """Return a request with its length."""
-    content = subject.content if subject.type else b""
-    request = msgspec.msgpack.encode((subject.type, subject.schema, content, subject.mask))
+    request = msgspec.msgpack.encode((allow_seconds(subject), *list_arguments(subject)))
     return len(request).to_bytes(LENGTH_BYTES, "big") + request
 
 
-def explain_exit(code: int) -> str:
-    """Return the reason why the process has ended during a check."""
-    return PLATFORM.explain_exit(code, SCHEMA_CPU_SECONDS) or f"the validation process ended with {code}"
+def explain_limit(code: int, cpu_seconds: float) -> str:
+    """Return the limit for which the process has ended during a check; empty if it has another cause."""
+    return PLATFORM.explain_exit(code, cpu_seconds)

@@ -285,10 +285,6 @@ class Platform(ABC):
         """End this process after about this processor time, even inside a library. 0 stops the timer."""
 
     @abstractmethod
-    def extend_work_timer(self, cpu_seconds: float) -> AbstractContextManager[None]:
-        """Allow more time for the block, which does not count afterwards."""
-
-    @abstractmethod
     def explain_exit(self, code: int, cpu_seconds: float) -> str:
         """Return which limit of ``confine`` and ``set_work_timer`` has ended a process; empty if none has."""
 

@@ -238,16 +238,6 @@ class Unix(Platform):
     def set_work_timer(self, cpu_seconds: float) -> None:
         signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
 
-    @contextmanager
-    def extend_work_timer(self, cpu_seconds: float) -> Iterator[None]:
-        left_seconds, _ = signal.getitimer(signal.ITIMER_PROF)
-        if left_seconds:
-            self.set_work_timer(left_seconds + cpu_seconds)
-        try:
-            yield
-        finally:
-            self.set_work_timer(left_seconds)
-
     def explain_exit(self, code: int, cpu_seconds: float) -> str:
         match -code:
             case signal.SIGPROF:

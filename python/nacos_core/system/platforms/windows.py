@@ -197,12 +197,9 @@ class Windows(Platform):
 
     def set_work_timer(self, cpu_seconds: float) -> None:
         if cpu_seconds:  # its thread needs no interpreter lock, which a library may hold
-            faulthandler.dump_traceback_later(_WORK_SECONDS, exit=True)
+            faulthandler.dump_traceback_later(max(_WORK_SECONDS, cpu_seconds), exit=True)
         else:
             faulthandler.cancel_dump_traceback_later()
-
-    def extend_work_timer(self, cpu_seconds: float) -> AbstractContextManager[None]:
-        return nullcontext()
 
     def explain_exit(self, code: int, cpu_seconds: float) -> str:
         return "it is nested too deeply, or takes too much time or memory"

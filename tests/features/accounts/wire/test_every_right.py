@@ -37,6 +37,7 @@ FOR_ALL_USERS = {
     *(("GET", f"/nacos/v3/{api}/ns/attention") for api in ("admin", "console")),
     *(("GET", f"/nacos/v3/{api}/ns/unchecked") for api in ("admin", "console")),
     ("GET", "/nacos/v3/console/ns/departures"),
+    ("GET", "/nacos/v3/console/cs/config/schema/violations"),
     ("GET", "/nacos/v3/console/session"),
     *(
         ("GET", f"/nacos/v3/{api}/{kind}/list")

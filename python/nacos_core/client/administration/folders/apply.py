@@ -80,7 +80,7 @@ class Run:
         self._stops_on_drift = options.get("stop_on_drift", False) or bool(options.get("accept_drift", "").strip())
         self._message = read_message(self._remote.reason)
         if not options.get("check", True):
-            self._remote.accept("invalid-syntax", "unchecked")
+            self._remote.accept("invalid-syntax", "unchecked")  # the second one is of 0.8.0
 
     async def plan(self) -> applies.Plan:
         """Compare the folder with the server."""
@@ -189,11 +189,11 @@ class Run:
         shown = describe_plan(found, drift, [each.describe(reader) for each in opened], is_revealed=reveals)
         shown.meetings = [reword(each, reader) for each in forecast.meetings]
 
-        errors, warnings = await _check_contents(found) if self._scope.get("check", True) else ([], [])
+        errors = await _check_contents(found) if self._scope.get("check", True) else []
         has_failed = bool(errors)
         # The effects of open changes depend on the user, and a pipeline plans as another user than it applies.
         errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
-        warnings += self._list_warnings(folder, found)
+        warnings: list[Message] = [*self._list_warnings(folder, found)]
         warnings += _warn_of_server(server, found, forecast, opened)
         if drift.obstacle and drift.is_doubtful:
             warnings.append(f"cannot tell whether this plan undoes changes made on the server: {drift.obstacle}")
@@ -274,13 +274,13 @@ class Run:
             yield f"the metadata lists {'/'.join(key)}, but there is no such file"
 
 
-async def _check_contents(found: Plan) -> tuple[list[Message], list[Message]]:
-    """Return the errors and the warnings of the checks. The last error says how to skip them."""
-    errors, warnings = await config_plan.find_mistakes(found)
+async def _check_contents(found: Plan) -> list[Message]:
+    """Return the errors of the checks. The last one says how to skip them."""
+    errors = await config_plan.find_mistakes(found)
     skip = Parameter("check", False)
     remedy = t"the type text in .metadata.yml exempts one file from the syntax, and {skip} skips them all"
     last = t"{len(errors)} of the new contents failed the checks; {remedy}"
-    return [*errors, last] if errors else [], [*warnings]
+    return [*errors, last] if errors else []
 
 
 def _warn_of_server(server: AnyServer, found: Plan, forecast: Forecast, opened: list[OpenChange]) -> Iterator[Message]:

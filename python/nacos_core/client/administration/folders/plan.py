@@ -446,9 +446,9 @@ def _list_unreported(server: AnyServer) -> tuple[str, ...]:
     return _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
 
 
-async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
-    """Check the new contents against their types and schemas. Return the errors, and what could not be checked."""
-    errors, warnings, subjects = list[str](), list[str](), list[schema.Subject]()
+async def find_mistakes(plan: Plan) -> list[str]:
+    """Check the new contents against their types and schemas, and return the errors."""
+    errors, subjects = list[str](), list[schema.Subject]()
     stored: dict[Key, str] = {}
     for key, old, new in _list_checked(plan):
         if old and format_of(key[2], old.type) == new.type:
@@ -459,8 +459,6 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         subject = _build_subject(plan, key, new)
         if error := _explain_unchecked_schema(subject, old, new):
             errors.append(error)
-        elif _is_too_long(subject):
-            warnings.append(f"{'/'.join(key)} is too long to be checked as {subject.type}")
         elif subject.type or subject.schema:
             subjects.append(subject)
     for subject, verdict, why in await find_invalid(subjects):
@@ -468,9 +466,8 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
         is_broken = verdict is schema.ValidationResult.TYPE
         if is_broken and await has_only_old_faults(subject.type, before, subject.content.decode()):
             continue
-        found = warnings if verdict is schema.ValidationResult.UNKNOWN else errors
-        found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
-    return errors, warnings
+        errors.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
+    return errors
 
 
 def _list_checked(plan: Plan) -> Iterator[tuple[Key, Config | None, Config]]:
@@ -508,10 +505,6 @@ def _explain_unchecked_schema(subject: schema.Subject, old: Config | None, new: 
         name = f"{subject.namespace}/{subject.group}/{subject.data_id}"
         return f"{name} has a schema: install nacos-core[schema] to check it"
     return ""
-
-
-def _is_too_long(subject: schema.Subject) -> bool:
-    return bool(subject.too_long) or len(subject.content) > schema.TYPES.get(subject.type, schema.CONTENT_BYTES_MAX)
 
 
 def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:

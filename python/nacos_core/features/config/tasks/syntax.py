@@ -4,25 +4,19 @@ A running application often ignores such a version and stays healthy. Its next s
 """
 
 from collections.abc import AsyncIterator
-from functools import partial
 from typing import NamedTuple
 
-import trio
 from msgspec.structs import replace
 
 from nacos_core.common.objections import Objection
-from nacos_core.common.wording import Parameter
 from nacos_core.domain.config.objections import object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
-from nacos_core.features.config.tasks.validation import CHECKS_SECONDS, ContentValidator, Verdict
+from nacos_core.features.config.tasks.verdicts import Verdicts, find_deadline
 from nacos_core.features.values.filling import Filler
-from nacos_core.formats import yaml_values  # noqa: F401 - the check would import it later, perhaps after an upgrade
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
 from nacos_core.formats.validation.inherited import is_inherited
-from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
-from nacos_core.formats.validation.schema_process import find_verdict
-from nacos_core.formats.validation.slips import find_slip
+from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, Verdict
 from nacos_core.server.authorization import may, may_view
 from nacos_core.server.context import Context, Request
 
@@ -60,33 +54,29 @@ class SyntaxCheck:
         )
         known = old if old and may_see and format_of(edit.data_id, old.type) == format else None
         is_same = known is not None and (known.content, known.type) == (content, new.type)
-        if not (is_same or new.encrypted_data_key or len(content) > TYPES[format]):
+        if not (is_same or new.encrypted_data_key):
             subject = Subject(*edit.key, type=format, schema="", content=content, sets_schema=False)
             precedent = old.content if old and new.type == DEFAULT_TYPE else None
             self._planned.append(_Planned(subject, precedent, known.content if known else b""))
 
     async def run(self, *, is_bulk: bool) -> list[Objection]:
-        """Return the objections. The sender of one content must get them before its timeout."""
-        draft = self._context.writes.receipts.find(self._request)
-        seconds = CHECKS_SECONDS if draft is None or is_bulk or len(self._planned) > 1 else draft.wait_seconds
-        return [each async for each in self._object(trio.current_time() + seconds)]
+        """Return the objections. Raise ``Busy`` if they are not known before the sender gives up."""
+        deadline = find_deadline(self._context, None if is_bulk or len(self._planned) > 1 else self._request)
+        return [each async for each in self._object(deadline)]
 
     async def _object(self, deadline: float) -> AsyncIterator[Objection]:
         for subject, precedent, seen in self._planned:
             key = subject.namespace, subject.group, subject.data_id
-            verdict, why = await self._inspect(subject, deadline)
-            if verdict == ValidationResult.UNKNOWN:
-                text = f"{subject.data_id} could not be checked as {subject.type}, because {why}"
-                remedy = t"try again with a longer {Parameter('timeout_seconds', option='--timeout')}"
-                yield Objection.of("unchecked", text, remedy, "/".join(key), {"why": why})
-            elif verdict != ValidationResult.FITS:
-                if not await self._was_invalid(subject, precedent, seen, deadline):
-                    yield object_to_syntax(key, subject.type, why)
-            elif why := await self._find_slip(subject, seen):
+            verdict, why = await self._inspect(replace(subject, replaced=seen), deadline)
+            if verdict is ValidationResult.UNKNOWN:
+                yield object_to_syntax(key, subject.type, f"it cannot be checked, because {why}")
+            elif verdict is ValidationResult.SLIP:
                 text = f"applications would miss settings in {subject.data_id}: {why}"
                 yield Objection(
                     "invalid-syntax", text, "correct the content", "/".join(key), {"kind": "keys", "why": why}
                 )
+            elif not (verdict is ValidationResult.FITS or await self._was_invalid(subject, precedent, seen, deadline)):
+                yield object_to_syntax(key, subject.type, why)
 
     async def _was_invalid(self, subject: Subject, precedent: bytes | None, seen: bytes, deadline: float) -> bool:
         """Return whether the present content has the faults of this one already."""
@@ -96,17 +86,5 @@ class SyntaxCheck:
         compute = self._context.background.compute
         return bool(precedent) or await compute(len(old) + len(new), is_inherited, subject.type, old, new)
 
-    async def _find_slip(self, subject: Subject, seen: bytes) -> str:
-        old, new = seen.decode(), subject.content.decode()
-        return await self._context.background.compute(len(old) + len(new), find_slip, subject.type, old, new)
-
     async def _inspect(self, subject: Subject, deadline: float) -> Verdict:
-        return await self._context.own(ContentValidator).check_once(subject, partial(self._check, deadline))
-
-    async def _check(self, deadline: float, subject: Subject) -> Verdict:
-        if subject.is_small:  # it takes milliseconds, and the start of a process may take seconds on a busy machine
-            content = subject.content
-            verdict, why = await self._context.background.compute(len(content), find_verdict, subject.type, "", content)
-            return ValidationResult(verdict), why
-        found = await self._context.own(ContentValidator).inspect(subject, max(deadline - trio.current_time(), 0))
-        return found or (ValidationResult.UNKNOWN, "the check has not ended in time")
+        return await self._context.own(Verdicts).find_soon(subject, deadline, self._context.background)
