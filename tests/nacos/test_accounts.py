@@ -10,9 +10,6 @@ if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
 
-pytestmark = pytest.mark.confirms("unknown-namespace")
-
-
 @pytest.fixture(autouse=True)
 def new_password(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "first")
@@ -59,6 +56,7 @@ def test_removals_leave_no_rights_behind(nacos: Nacos) -> None:
 
 
 @pytest.mark.with_login
+@pytest.mark.confirms("unknown-namespace")
 def test_permission_limits_a_user(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
     as_user = add_user(nacos, "r")
     assert nacos.run("config", "set", "a", "1", "--namespace", nacos.namespace).code == 0
@@ -83,7 +81,7 @@ def test_set_keeps_attributes_or_warns(nacos: Nacos, action: str, is_lost: bool)
     key = {"namespaceId": nacos.namespace, "groupName": "DEFAULT_GROUP", "dataId": "a"}
     nacos.call("POST", "v3/admin/cs/config", content="a: 1", type="yaml", desc="d", **key)
     nacos.settle()
-    done = nacos.run("config", "set", "a", "a: 2", *as_user, *["--force"] * is_lost)
+    done = nacos.run("config", "set", "a", "a: 2", *as_user, *["--force=replaces-content"] * is_lost)
     assert (done.code, done.err) == (0, ""), done
     found = nacos.call("GET", "v3/admin/cs/config", **key)
     assert is_lost or (found["type"], found["desc"]) == ("yaml", "d")

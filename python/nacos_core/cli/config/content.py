@@ -11,11 +11,9 @@ import click
 
 from nacos_core.cli.shared import kinds
 from nacos_core.cli.shared.commands import argument, combine, option
-from nacos_core.cli.shared.questions import settle_objections
 from nacos_core.cli.shared.remote import Handler
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.domain.config.objections import object_to_line
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.formats.spaces import add_hint
@@ -41,7 +39,7 @@ def content_options(default_type: str) -> Callable[[Handler], Handler]:
 
 
 def take_content(out: Printer, data_id: str, options: dict[str, Any], terms: Terms) -> str:
-    """Remove CONTENT and ``--file`` from the options of a command, and return the content."""
+    """Remove CONTENT and ``--file`` from the options of a command, and return the content. Note if it was typed."""
     content, file = options.pop("content"), options.pop("file")
     if file is not None and content is not None:
         raise SettingsError("the content is given twice: use either CONTENT or --file")
@@ -53,10 +51,8 @@ def take_content(out: Printer, data_id: str, options: dict[str, Any], terms: Ter
         if out.can_ask():
             out.note(f"type the content, then press {PLATFORM.end_of_input_keys} at the beginning of a line")
         content = decode_text(sys.stdin.buffer.read(), "stdin")
-    elif terms["force"] is not True and os.path.isfile(content.removeprefix("@")):  # a node sees only the text
-        settle_objections(out, list(object_to_line(("", "", data_id), "", content, "", "path")))
     else:
-        terms["typed"] = "text"
+        terms["typed"] = "path" if os.path.isfile(content.removeprefix("@")) else "text"
     if not content or content.isspace():
         raise ConfigRefused(f"cannot publish {data_id}: its content is blank, which servers refuse")
     return str(content)

@@ -139,7 +139,7 @@ class Remote:
 
     def has_confirmed(self, code: str) -> bool:
         """Return whether this write has confirmed the objections with a code."""
-        return is_confirmed(code, self._confirmed)
+        return code in self._given or is_confirmed(code, self._confirmed)
 
     def select_unconfirmed(self, objections: Iterable[Objection]) -> list[Objection]:
         """Return the objections that this write has not confirmed. Further requests confirm the others."""
@@ -164,7 +164,7 @@ class Remote:
             try:
                 return await send()
             except Objected as error:
-                if all(self.has_confirmed(each.code) for each in error.objections):  # a proxy has dropped the header
+                if all(is_confirmed(it.code, self._confirmed) for it in error.objections):  # a proxy has dropped them
                     raise
                 await self.settle(error.objections)
 

@@ -25,7 +25,7 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
-from nacos_core.config_folders.folder import STRAY_REMEDY, SeedFolder, locate_configs
+from nacos_core.config_folders.folder import SeedFolder, locate_configs
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
@@ -125,8 +125,6 @@ class Plan:
     counts: dict[str, int] = field(default_factory=dict)
     """Number of configurations in the namespaces that are pruned."""
     new_namespaces: list[str] = field(default_factory=list)
-    known_namespaces: dict[str, str] = field(default_factory=dict)
-    """The names of the created ones, by their ids."""
     marked_plain: set[Key] = field(default_factory=set)
     """Configurations whose items say that they are no templates."""
     unmanaged: list[Key] = field(default_factory=list)
@@ -251,12 +249,12 @@ async def make_plan(
 ) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own, namespaces)
-    plan.known_namespaces = {DEFAULT_NAMESPACE: ""} | {it.id: it.name for it in await server.namespaces(is_brief=True)}
+    created = {DEFAULT_NAMESPACE} | {each.id for each in await server.namespaces(is_brief=True)}
     planner = _Planner(server, folder, plan, group=group, prunes=prunes, line_ends=line_ends)
     for number, namespace in enumerate(namespaces):
         if progress:
             progress(number, len(namespaces))
-        await planner.add_namespace(namespace, is_created=namespace in plan.known_namespaces)
+        await planner.add_namespace(namespace, is_created=namespace in created)
     notes = exports.read(folder.path)
     plan.copied = {key for key, old, new, _ in plan.steps if new and not old and notes.is_written(key, new.content)}
     if not HAS_CORE:
@@ -523,7 +521,6 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
             effect = "new namespaces and tests would get" if config.values else "clients get"
             remedy = "give its item in the metadata `values: true`, or `values: false` if that is meant"
             warnings[folder.paths[key]] = f"is not marked as a template, so {effect} {reference} as it is: {remedy}"
-    warnings |= dict.fromkeys(folder.stray, f"looks like a backup and is skipped. {STRAY_REMEDY}")
     return (f"{path} {text}" for path, text in warnings.items())
 
 
