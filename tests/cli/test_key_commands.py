@@ -44,8 +44,21 @@ def test_reference_is_printed_with_a_note_and_an_alias_as_its_value(server):
     assert ("filled in" in run("get a.yaml a").err, run("get a.yaml c")) == (True, (0, "1", ""))
 
 
-@pytest.mark.parametrize("value", ["-1", "", "007", "no", "a: b", "#x", "中文", "a\nb\n", "- a", "\x1b[2J"])
-@pytest.mark.confirms("type-changes", "empties")
+@pytest.mark.parametrize(
+    "value",
+    [
+        "-1",
+        pytest.param("", marks=pytest.mark.confirms("empties")),
+        "007",
+        pytest.param("no", marks=pytest.mark.confirms("type-changes")),
+        "a: b",
+        "#x",
+        "中文",
+        "a\nb\n",
+        "- a",
+        "\x1b[2J",
+    ],
+)
 def test_value_reads_back_as_it_was_given(server, value):
     assert run(f"set a.yaml db.name '{value}' db.new '{value}'").code == 0
     assert run("get a.yaml db.name").out == run("get a.yaml db.new").out == value
@@ -154,8 +167,10 @@ def test_value_from_stdin_is_not_printed_under_a_misspelled_key(server):
 @pytest.mark.sweep(3)
 @pytest.mark.parametrize("options", ["", "--json", "--dry-run", "--dry-run --json"])
 @pytest.mark.parametrize("source", ["-", "--file secret"])
-@pytest.mark.parametrize("value", ["Hunter2x", "mysql://Hunter2x:Xk29fjq81z@db/shop"])
-@pytest.mark.confirms("plain-secret")
+@pytest.mark.parametrize(
+    "value",
+    ["Hunter2x", pytest.param("mysql://Hunter2x:Xk29fjq81z@db/shop", marks=pytest.mark.confirms("plain-secret"))],
+)
 def test_value_from_a_file_or_stdin_is_in_no_output(server, tmp_path, value, source, options):
     (tmp_path / "secret").write_text(value)
     for pool in (6, 7):  # the second time, the value is an unchanged line beside the change

@@ -64,8 +64,7 @@ def test_reads_pass_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("write", ["apply", "key"])
-@pytest.mark.confirms("undoes-change")
+@pytest.mark.parametrize("write", [pytest.param("apply", marks=pytest.mark.confirms("undoes-change")), "key"])
 def test_write_passes_over_a_member_that_is_cut_off(cluster: Cluster, folder: Path, write: str) -> None:
     words = {"apply": ("apply", folder), "key": ("key", "set", "app.yaml", "pool", "5")}
 

@@ -39,7 +39,6 @@ def test_compare_reads_only_what_the_listed_digests_leave_open(server) -> None:
     assert (different, requests_count < 20) == (["07.yaml"], True)
 
 
-@pytest.mark.confirms("unfilled-reference")
 def test_compare_tells_a_template_from_the_same_plain_text(server) -> None:
     for namespace, is_template in (("staging", True), ("prod", False)):
         with connect(server.url, namespace=namespace) as client:

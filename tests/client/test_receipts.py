@@ -15,7 +15,6 @@ from support.commands import record_urls
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 
-pytestmark = pytest.mark.confirms("ends-change")
 BROKEN = "a: [1"
 
 
@@ -110,6 +109,7 @@ def test_write_that_arrives_in_a_snapshot_has_no_id(client, monkeypatch):
     assert (change.id, change.state) == ("", "done")
 
 
+@pytest.mark.confirms("ends-change")
 def test_set_is_one_request_with_all_its_warnings(server, client, monkeypatch):
     client.config.set("a.yaml", "a: 1")
     client.gray.start("a.yaml", "a: 2", percent=5)
@@ -179,6 +179,7 @@ def test_result_of_another_cluster_is_refused(client, terms):
             act(foreign)
 
 
+@pytest.mark.confirms("ends-change")
 def test_write_during_a_rollout_says_what_becomes_of_that(client):
     client.config.set("a", "1")
     assert client.config.set("a", "2", steps=[50]).meetings == ()
@@ -186,6 +187,7 @@ def test_write_during_a_rollout_says_what_becomes_of_that(client):
     assert "aborts it" in client.config.set("a", "3").warnings[0]
 
 
+@pytest.mark.confirms("ends-change")
 def test_outdated_edit_is_not_advised_to_renew(client):
     client.config.set("a", "2", cas_md5=client.config.set("a", "1").details, at=tomorrow())
     assert "Withdraw it" in client.config.set("a", "3").warnings[0]
@@ -201,6 +203,7 @@ def test_schedule_that_cannot_follow_an_earlier_one_names_it(server, client):
         client.gray.stop("b", at=off)
 
 
+@pytest.mark.confirms("ends-change")
 def test_apply_names_the_schedule_that_it_outdates(client, tmp_path):
     planned = client.config.set("a", "1", at=tomorrow())
     (tmp_path / "configs").mkdir()

@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from support.commands import Printed
     from support.nacos_target import Nacos
 
-pytestmark = pytest.mark.confirms("unknown-namespace", "not-atomic", "replaces-content")
 TEXT = "名称: a+b&c%20\r\npath: 'C:\\ 🙂'\n"
 over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("3.0", "3.1")])
 both_transports = pytest.mark.parametrize("transport", ["grpc", over_http])
@@ -35,6 +34,7 @@ def details(nacos: Nacos, data_id: str) -> dict[str, Any]:
 
 
 @both_transports
+@pytest.mark.confirms("unknown-namespace")
 def test_set_get_and_remove(nacos: Nacos, transport: str) -> None:
     md5 = hashlib.md5(TEXT.encode(), usedforsecurity=False).hexdigest()
     assert config(nacos, "set", "app.yml", TEXT) == (0, f"{md5}\n", "")
@@ -48,6 +48,7 @@ def test_set_get_and_remove(nacos: Nacos, transport: str) -> None:
 
 @pytest.mark.thorough
 @both_transports
+@pytest.mark.confirms("unknown-namespace")
 def test_set_keeps_omitted_attributes(nacos: Nacos, transport: str) -> None:
     given = ("--type", "yaml", "--description", "订单", "--application", "shop", "--tags", "a")
     assert config(nacos, "set", "app", "x: 1", *given).code == 0
@@ -60,6 +61,7 @@ def test_set_keeps_omitted_attributes(nacos: Nacos, transport: str) -> None:
 
 @pytest.mark.thorough
 @both_transports
+@pytest.mark.confirms("unknown-namespace")
 def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str) -> None:
     md5 = config(nacos, "set", "a", "1", "--create-only").out.strip()
     exists = config(nacos, "set", "a", "2", "--create-only")
@@ -71,6 +73,7 @@ def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_list_applies_each_filter(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(AdminApi, "identify", AsyncMock(return_value="Nacos"))  # other recordings have its requests
     config(nacos, "set", "app.yaml", "password: x", "--tags", "t", "--application", "shop")
@@ -88,6 +91,7 @@ def test_list_applies_each_filter(nacos: Nacos, monkeypatch: pytest.MonkeyPatch)
     assert (missing.code, "there is no namespace" in missing.err) == (1, True)
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_history_shows_and_compares_versions(nacos: Nacos) -> None:
     for content in ("1\n", "2\n", "3\n"):
         config(nacos, "set", "a", content)
@@ -104,6 +108,7 @@ def test_history_shows_and_compares_versions(nacos: Nacos) -> None:
     assert config(nacos, "history", "other").code == 1
 
 
+@pytest.mark.confirms("not-atomic", "replaces-content", "unknown-namespace")
 def test_archive_is_exported_and_imported(nacos: Nacos, tmp_path: Path) -> None:
     config(nacos, "set", "app.yaml", TEXT, "--description", "d")
     config(nacos, "set", "b", "b", "--group", "G")
@@ -132,6 +137,7 @@ def test_import_of_another_file_is_refused(nacos: Nacos, tmp_path: Path) -> None
     assert (refused.code, refused.out, "java" in refused.err.lower()) == (1, "", False), refused
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_namespace_is_added_listed_and_removed(nacos: Nacos) -> None:
     name = nacos.unique("dev")
     assert nacos.run("namespace", "add", name, "--name", "开发", "--description", "d") == (0, f"added {name}\n", "")

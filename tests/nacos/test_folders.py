@@ -12,9 +12,6 @@ if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
 
-pytestmark = pytest.mark.confirms("unknown-namespace")
-
-
 def publish(nacos: Nacos, data_id: str, content: str, **attributes: str) -> None:
     place = {"namespaceId": nacos.namespace, "groupName": "g"}
     nacos.call("POST", "v3/admin/cs/config", dataId=data_id, content=content, **place, **attributes)

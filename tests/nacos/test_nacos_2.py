@@ -23,7 +23,7 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from support.nacos_target import Nacos
 
-pytestmark = [pytest.mark.releases("2"), pytest.mark.confirms("unknown-namespace", "not-atomic")]
+pytestmark = pytest.mark.releases("2")
 
 
 @pytest.fixture
@@ -44,6 +44,7 @@ def read_all(nacos: Nacos, namespace: str) -> dict[str, str]:
 
 
 @pytest.mark.releases("1", "2")
+@pytest.mark.confirms("unknown-namespace")
 def test_commands_for_configurations(nacos: Nacos, namespace: str, tmp_path: Path) -> None:
     def config(*arguments: object) -> Any:
         return nacos.run("config", *arguments, "--namespace", namespace, "--group", "g")

@@ -262,6 +262,12 @@ MISTAKES = {
     "mistyped-switch": key("type-changes", "debug", "flase"),
     "mistyped-number": key("type-changes", "pool", "1O"),
     "mistyped-switch-for-later": key("type-changes", "debug", "flase", is_later=True),
+    "removal-of-used-key": key(
+        "still-used", "pool", None, lambda it: it.keys.set("k.yaml", "name", "${pool}")
+    )._replace(
+        line="config key remove k.yaml pool", call=lambda it, **terms: it.keys.remove("k.yaml", ["pool"], **terms)
+    ),
+    "other-spelling": key("replaces-content", "minIdle", "7", lambda it: it.keys.set("k.yaml", "min-idle", 1)),
     "lost-digit": key("type-changes", "version", "1.10"),
     "set-back-during-rollout": key("ends-change", "pool", "5", roll_out, has_effect=False),
     "content-during-rollout": whole("ends-change", "k.yaml", KEYS + "a: 1\n", prepare=roll_out),

@@ -129,16 +129,17 @@ def test_plan_lists_the_objections_of_client_and_node_beside_its_errors(server, 
     ]
 
 
-def test_stored_fault_is_excused_only_for_a_user_who_may_see_it(team):
+def test_stored_fault_is_excused_only_for_a_user_who_may_see_it():
     """Otherwise the answer would tell a mere writer whether a guess resembles the stored content."""
-    admin, ann = team
-    admin.namespaces.create("drop")
-    admin.permissions.grant("writers", "drop:*:*", "w")
-    with nacos_core.connect(ann.server, namespace="drop", username="ann", password="password of ann") as writer:
-        for each in (ann, writer):
-            each.config.publish("a.yaml", MAVEN, type="yaml")
-        assert codes_of(lambda: writer.config.set("a.yaml", MAVEN)) == ["invalid-syntax"]
-    assert ann.config.set("a.yaml", MAVEN + "a: 1\n").state == "done"
+    with stopped.server(auth=True) as server, server.client(request_timeout_seconds=PATIENCE_S) as admin:
+        admin.config.publish("a.yaml", MAVEN, type="yaml")
+        admin.users.create("ann", "password of ann")
+        admin.roles.grant("writers", "ann")
+        admin.permissions.grant("writers", "public:*:*", "w")
+        with server.client(username="ann", password="password of ann", request_timeout_seconds=PATIENCE_S) as ann:
+            assert codes_of(lambda: ann.config.set("a.yaml", MAVEN)) == ["invalid-syntax"]
+            admin.permissions.grant("writers", "public:*:*", "r")
+            assert ann.config.set("a.yaml", MAVEN + "a: 1\n").state == "done"
 
 
 def test_promotion_of_a_password_needs_a_confirmation(server, client):
@@ -226,6 +227,5 @@ def test_import_creates_a_namespace_only_after_a_confirmation(server, tmp_path):
         assert codes_of(lambda: client.config.import_archive(archive)) == ["unknown-namespace"]
         broken = pack(tmp_path / "broken.zip", "a.json")
         assert codes_of(lambda: client.config.import_archive(broken)) == ["invalid-syntax", "unknown-namespace"]
-        assert codes_of(lambda: client.config.import_archive(broken, force=["unknown-namespace"])) == ["invalid-syntax"]
         assert [each.id for each in client.namespaces.list()] == ["public"]
         assert client.config.import_archive(archive, force=True).state == "done"

@@ -88,7 +88,8 @@ def test_bench_objects_to_a_server_with_clients(node):
     commands = Commands(f"http://{node.address}")
     with nacos_core.connect(node.address) as client, client.config.watch("app.yaml"):
         client.config.get("other")  # it follows the request that listens
-        assert "has 1 client" in commands.refused("bench")
+        refusal = commands.refused("bench")
+        assert ("has 1 client" in refusal, "--force=cuts-off" in refusal) == (True, True)
         check_nothing_is_left(commands)
 
 

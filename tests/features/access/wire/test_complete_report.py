@@ -107,7 +107,7 @@ def test_limit_of_a_role_names_the_addresses_that_lose_it(node, accounts, comman
     read_from(node, "192.0.2.3", accessToken=accounts.token)
     printed = commands.run("role", "limit", "role-cart", "10.0.0.0/8")
     assert (printed.code, "(192.0.2.1, 192.0.2.2)" in printed.err) == (1, True)
-    commands.ok("role", "limit", "role-cart", "10.0.0.0/8", "--force")
+    commands.ok("role", "limit", "role-cart", "10.0.0.0/8", "--force=cuts-off")
 
 
 def test_each_stage_gets_a_user_of_its_own(node, accounts, commands):

@@ -94,7 +94,13 @@ async def test_set_survives_the_death_of_the_leader(fleet):
 @pytest.mark.parametrize(
     ("method", "path", "form", "served"),
     [
-        ("POST", "cs/value", {"name": "mode", "value": "theirs"}, ["theirs"] * 3),
+        pytest.param(
+            "POST",
+            "cs/value",
+            {"name": "mode", "value": "theirs"},
+            ["theirs"] * 3,
+            marks=pytest.mark.confirms("ends-change"),
+        ),
         ("POST", "cs/config", {"dataId": "third.txt", "content": "theirs", "values": "false"}, [OLD, OLD, "theirs"]),
         ("POST", "cs/config", {"dataId": "new.txt", "content": TEMPLATE, "values": "true"}, [OLD] * 3),
         ("DELETE", "cs/config", {"dataId": "third.txt"}, [OLD, OLD, None]),
@@ -102,7 +108,6 @@ async def test_set_survives_the_death_of_the_leader(fleet):
     ],
 )
 @story
-@pytest.mark.confirms("ends-change")
 async def test_change_by_somebody_else_ends_the_whole_rollout(fleet, method, path, form, served):
     await prepare(fleet)
     await start(fleet, "new")

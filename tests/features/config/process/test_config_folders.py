@@ -30,7 +30,6 @@ from support.patience import PATIENCE_S
 from support.tools import need
 from support.wire.client import HttpAnswer, call_http
 
-pytestmark = pytest.mark.confirms("undoes-change")
 APPLY = "/nacos/v3/admin/cs/apply"
 SCHEMA = '{"required": ["port"]}'
 
@@ -105,6 +104,7 @@ def before_writing(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_folder_is_planned_applied_and_taken_back(server: nacos_core.testing.Server, folder: Folder) -> None:
     before = read_all(server.url)
     folder.write({"configs/a.yaml": "port: 2\npassword: new-secret\n", "namespaces/dev/configs/g/n.json": "{}"})
@@ -128,6 +128,7 @@ def test_folder_is_planned_applied_and_taken_back(server: nacos_core.testing.Ser
     assert (folder.undo(), read_all(server.url)) == (0, after)
 
 
+@pytest.mark.confirms("undoes-change")
 def test_prune_stays_within_the_namespaces_of_the_folder(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"namespaces/other/configs/c.txt": "c", "services.yaml": "orders: [10.0.0.1:80]"})
     assert folder.run("apply", "--prune", "--yes") == 0
@@ -142,6 +143,7 @@ def test_prune_stays_within_the_namespaces_of_the_folder(server: nacos_core.test
 
 
 @pytest.mark.parametrize(("answer", "code"), [("y", 0), ("", 1)])
+@pytest.mark.confirms("undoes-change")
 def test_prune_asks_in_a_terminal(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch, answer: str, code: int
 ) -> None:
@@ -166,6 +168,7 @@ def test_prune_asks_in_a_terminal(
     ],
 )
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_any_change_since_the_read_refuses_the_whole_apply(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch, change: dict[str, str]
 ) -> None:
@@ -206,6 +209,7 @@ def test_one_mistake_stops_plan_and_apply(
     assert folder.run("plan", "--exit-code") == code
 
 
+@pytest.mark.confirms("undoes-change")
 def test_no_check_does_not_write_a_mask_over_a_secret(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/a.yaml": 'port: 2\npassword: "******"'})
     assert (folder.run("apply", "--no-check"), "instead of a secret" in folder.errors) == (1, True)
@@ -221,6 +225,7 @@ def test_no_check_does_not_write_a_mask_over_a_secret(server: nacos_core.testing
         ({"namespaces/other/configs/b.txt": "b", "namespaces/other/configs/.gitlab.yml": "a: 1"}, "are ignored"),
     ],
 )
+@pytest.mark.confirms("undoes-change")
 def test_incomplete_folder_prunes_nothing(
     server: nacos_core.testing.Server, folder: Folder, files: dict[str, str], reason: str
 ) -> None:
@@ -241,6 +246,7 @@ def test_incomplete_folder_prunes_nothing(
         ({"configs/.metadata.yml": "metadata: [{dataId: old.txt, group: pay}]"}, ".metadata.yml lists it"),
     ],
 )
+@pytest.mark.confirms("undoes-change")
 def test_prune_keeps_ignored_and_listed_configurations(
     server: nacos_core.testing.Server, folder: Folder, files: dict[str, str], reason: str
 ) -> None:
@@ -252,6 +258,7 @@ def test_prune_keeps_ignored_and_listed_configurations(
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_prune_works_in_a_generated_folder_and_after_a_negation(
     server: nacos_core.testing.Server, folder: Folder
 ) -> None:
@@ -265,6 +272,7 @@ def test_export_does_not_prune_a_file_that_git_ignores(server: nacos_core.testin
     assert sorted(os.listdir(folder.path / "configs")) == [".metadata.yml", "a.yaml", "keys.properties", "pay"]
 
 
+@pytest.mark.confirms("undoes-change")
 def test_readme_is_a_configuration_only_if_it_is_listed(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/README.md": "notes", "configs/pay/readme": "notes"})
     assert (folder.run("plan", "--exit-code"), folder.errors) == (0, "")
@@ -314,6 +322,7 @@ def test_wrong_root_or_group_is_refused(server: nacos_core.testing.Server, folde
     assert (folder.run("export", "--prune"), read_all(server.url)) == (2, before)
 
 
+@pytest.mark.confirms("undoes-change")
 def test_links_stay_within_the_repository(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/a.txt": "a", "../shared.txt": "shared"})
     link = folder.path / "configs/pay/old.txt"
@@ -329,6 +338,7 @@ def test_links_stay_within_the_repository(server: nacos_core.testing.Server, fol
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_prune_keeps_the_ai_registry(server: nacos_core.testing.Server, folder: Folder) -> None:
     assert folder.run("export", "--reveal") == 0
     server.config.publish("1-1.0-mcp-server.json", "{}", group="mcp-server")
@@ -336,6 +346,7 @@ def test_prune_keeps_the_ai_registry(server: nacos_core.testing.Server, folder: 
     assert folder.run("plan", "--prune", "--exit-code", "--group", "mcp-server") == 5
 
 
+@pytest.mark.confirms("undoes-change")
 def test_plan_points_out_line_ends_and_backups(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/a.yaml": "\ufeffport: 1\r\npassword: old-secret\r\n", "configs/a.yaml.orig": "port: 0"})
     assert folder.run("plan") == 0
@@ -361,6 +372,7 @@ def test_apply_is_repeated_after_an_unknown_outcome(
     assert (folder.run("apply"), "No differences" in folder.output) == (0, True)
 
 
+@pytest.mark.confirms("undoes-change")
 def test_apply_that_could_not_be_taken_back_is_refused(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -402,6 +414,7 @@ def test_export_has_no_differences_and_copies_everything(server: nacos_core.test
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/DEFAULT_GROUP/a.yaml": "port: 0", "configs/local.txt": "local", "README.md": "text"})
     assert (
@@ -451,6 +464,7 @@ def test_invalid_set_is_refused(server: nacos_core.testing.Server, body: dict[st
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_pipeline_plans_and_applies_with_its_rights(
     start_thread, tmp_path: Path, folder: Folder, capsys: pytest.CaptureFixture[str]
 ) -> None:

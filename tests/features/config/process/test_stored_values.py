@@ -8,8 +8,6 @@ from support.changes import CHANGE
 from support.reviews import User
 from support.values import done, publish_template, served, set_value
 
-pytestmark = pytest.mark.confirms("unknown-namespace")
-
 
 def write_and_rotate(user):
     """Return the id of the apply that changed the secret."""
@@ -23,6 +21,7 @@ def contents(user):
     return served(user), served(user, tag="blue")
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_restored_node_serves_and_changes_its_templates(tmp_path, start_thread):
     old = start_thread(name="old")
     rotation = write_and_rotate(User(old.port, ""))
@@ -36,6 +35,7 @@ def test_restored_node_serves_and_changes_its_templates(tmp_path, start_thread):
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_all_members_serve_a_changed_value_also_after_a_restart():
     with stopped.cluster(3) as cluster:
         users = [User(cluster[number].port, "") for number in range(3)]

@@ -17,7 +17,6 @@ from support.node_thread import NodeThread
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, id_of
 from support.values import done, publish_template, refusal, served, set_value
 
-pytestmark = pytest.mark.confirms("ends-change")
 REVIEW = {"review": "open", "changeMessage": "why"}
 
 
@@ -71,6 +70,7 @@ def test_scheduled_keys_all_take_effect_beside_a_direct_one(site: Site, minutes:
     assert site.ann.content() == render(2, 2, 2)
 
 
+@pytest.mark.confirms("ends-change")
 def test_scheduled_key_builds_on_a_whole_content_in_both_orders(site: Site) -> None:
     id_of(site.ann.publish(render(x=2), **site.at(10)))
     id = id_of(change(site.ann, {"x": "3"}, **site.at(30)))
@@ -82,6 +82,7 @@ def test_scheduled_key_builds_on_a_whole_content_in_both_orders(site: Site) -> N
     assert site.ann.content() == render(3, 2)
 
 
+@pytest.mark.confirms("ends-change")
 def test_earlier_key_is_refused_if_a_later_whole_content_would_revert_it(site: Site) -> None:
     id_of(change(site.ann, {"x": "2"}, **site.at(20)))
     whole = site.ann.publish(render(2, 2), **site.at(30))
@@ -177,6 +178,7 @@ def test_new_spelling_of_its_key_outdates_a_request(site: Site) -> None:
     assert site.is_stale(id)
 
 
+@pytest.mark.confirms("ends-change")
 def test_each_warning_has_a_code(site: Site) -> None:
     done(change(site.ann, {"timeout": "1"}))
     waiting = change(site.ann, {"x": "2", "timeuot": "2"}, **site.at(9)).json["data"]

@@ -22,7 +22,6 @@ from support.commands import Commands, hide_values, record_urls
 if TYPE_CHECKING:
     import nacos_core.testing
 
-pytestmark = pytest.mark.confirms("unknown-namespace", "replaces-content")
 SECRET = "s3cr3t-Xq9"
 TEMPLATE = "host: ${{ db.host }}\nword: ${{ db.password }}\n"
 SEEDS = {
@@ -65,6 +64,7 @@ def test_rollback_ends_a_template_only_with_no_values(nacos: Commands) -> None:
     assert read(nacos, "b.yaml") == {"word": "retired"}
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     nacos.ok("value", "set", "db.host", "10.0.0.5", "--namespace", "prod")
     nacos.ok("value", "set", "db.password", "--secret", "--namespace", "prod", stdin=b'a": #\\\n')
@@ -78,15 +78,14 @@ def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     ("given", "options", "stored"),
     [
         (b"abc", (), "abc"),
-        (b" abc \r\n", (), " abc "),
-        (b"abc\r", (), "abc\r"),
+        pytest.param(b" abc \r\n", (), " abc ", marks=pytest.mark.confirms("text-unfit")),
+        pytest.param(b"abc\r", (), "abc\r", marks=pytest.mark.confirms("text-unfit")),
         (b"one\ntwo\n\n", (), "one\ntwo\n"),
         (b"one\r\ntwo\r\n", ("--keep-line-break",), "one\r\ntwo\r\n"),
         ("密码\r\n".encode("utf-16"), (), "密码"),
     ],
 )
 @pytest.mark.thorough
-@pytest.mark.confirms("text-unfit")
 def test_stdin_loses_one_final_line_break(nacos: Commands, given: bytes, options: tuple[str, ...], stored: str) -> None:
     nacos.ok("value", "set", "db.password", "--secret", *options, stdin=given)
     assert nacos.ok("value", "get", "db.password", "--reveal") == read(nacos)["word"] == stored
@@ -142,6 +141,7 @@ def test_change_is_tried_made_and_taken_back(nacos: Commands) -> None:
     assert (read(nacos)["host"], nacos.ok("value", "get", "db.host")) == ("db2", "db2")
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_value_is_shared_and_removed_only_when_unused(nacos: Commands) -> None:
     nacos.ok("value", "set", "region", "-", stdin=b"eu\n")
     assert "or give --none" in nacos.refused("value", "share", "region", code=2)
@@ -183,6 +183,7 @@ def test_secret_is_in_no_output_and_no_url(nacos: Commands, monkeypatch: pytest.
     assert [len(nacos.run("config", "list", "--content", it, "--json").json()) for it in ("*word*", "*no*")] == [1, 0]
 
 
+@pytest.mark.confirms("replaces-content")
 def test_finished_content_replaces_a_template_only_on_purpose(nacos: Commands) -> None:
     finished = nacos.ok("config", "get", "app.yaml")
     assert SECRET not in nacos.refused("config", "set", "app.yaml", finished)
@@ -194,6 +195,7 @@ def test_finished_content_replaces_a_template_only_on_purpose(nacos: Commands) -
 @pytest.mark.parametrize(
     "command", [("config", "set"), ("config", "gray", "start", "--tag", "t"), ("config", "set", "--steps", "50")]
 )
+@pytest.mark.confirms("replaces-content")
 def test_references_in_a_plain_content_are_pointed_out(nacos: Commands, command: tuple[str, ...]) -> None:
     for name, options, is_warned in (("a", (), True), ("b", ("--no-values",), False), ("c", ("--values",), False)):
         nacos.ok("config", "set", name, "plain")
@@ -231,6 +233,7 @@ def test_template_from_a_backup_is_named_as_one(
     assert (printed.out, "config set --values" in printed.err) == (TEMPLATE, True)
 
 
+@pytest.mark.confirms("replaces-content")
 def test_server_without_values_gets_no_template(
     nacos: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -291,6 +294,7 @@ def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
         assert read(ann)["word"] == "rotated-9z"
 
 
+@pytest.mark.confirms("replaces-content")
 def test_release_without_the_value_is_named_wherever_it_changes(nacos: Commands, tmp_path: Path) -> None:
     nacos.ok("config", "gray", "start", "app.yaml", "--values", "--tag", "follows", "host: ${{ db.host }}")
     nacos.ok("config", "gray", "start", "app.yaml", "--values", "--percent", "100", "word: ${{ db.password }}")

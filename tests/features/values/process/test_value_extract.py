@@ -166,7 +166,7 @@ def test_text_at_a_harmless_key_moves_only_on_request(nacos: Commands) -> None:
     assert f"the text of {NAME}, but a harmless key; it is in a comment" in nacos.refused(*EXTRACT, code=5)
 
 
-@pytest.mark.confirms("unencrypted", "replaces-content")
+@pytest.mark.confirms("replaces-content", "unencrypted")
 def test_remaining_secrets_are_named_and_fail_the_command(nacos: Commands) -> None:
     nacos.ok("config", "set", "old.yaml", f"a: 1\n# password: {SECRET}--\n")
     nacos.ok("config", "set", "cipher-a.yaml", f"password: {SECRET}")

@@ -17,7 +17,6 @@ from support.commands import Commands
 if TYPE_CHECKING:
     import nacos_core.testing
 
-pytestmark = pytest.mark.confirms("unknown-namespace", "undoes-change")
 SECRET = "s3cr3t-Xq9"
 SCHEMA = {"properties": {"word": {"minLength": 8}, "pool": {"type": "integer", "maximum": 100}}}
 COMMON = "common/shop/configs"
@@ -87,6 +86,7 @@ def team(new: Team) -> Team:
     return new
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
     printed = new.refused("config", "apply", new.path, "--no-check")
     for each in ("dev", "prod"):
@@ -102,6 +102,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("options", [(), ("--one-by-one",)])
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_values_and_templates_change_together(team: Team, options: tuple[str, ...]) -> None:
     team.write(
         {
@@ -143,6 +144,7 @@ def test_values_and_templates_change_together(team: Team, options: tuple[str, ..
         ),
     ],
 )
+@pytest.mark.confirms("unknown-namespace")
 def test_mistake_with_values_stops_the_apply(team: Team, files: dict[str, str], reason: str) -> None:
     team.write(files)
     printed = team.refused("config", "apply", team.path, "--prune", "--yes")
@@ -151,6 +153,7 @@ def test_mistake_with_values_stops_the_apply(team: Team, files: dict[str, str], 
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_value_that_has_changed_since_the_plan_refuses_the_apply(team: Team, monkeypatch: pytest.MonkeyPatch) -> None:
     async def confirm(*_: object) -> bool:
         async with open_client(team.url, namespace="dev") as client:
@@ -164,6 +167,7 @@ def test_value_that_has_changed_since_the_plan_refuses_the_apply(team: Team, mon
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change", "unknown-namespace")
 def test_prune_removes_plain_values_only(team: Team) -> None:
     team.ok("value", "set", "unused", "--secret", "--namespace", "dev", stdin=SECRET.encode())
     team.ok("value", "set", "plain", "1", "--namespace", "dev")
@@ -175,6 +179,7 @@ def test_prune_removes_plain_values_only(team: Team) -> None:
     assert (names, team.ok("config", "get", "not-in-git")) == (["db.password", "pool", "unused", "region"], "1")
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_group_and_namespace_limit_the_values(team: Team) -> None:
     team.write({"namespaces/dev/values.yaml": "pool: 3", "namespaces/prod/values.yaml": "pool: 4"})
     assert "--group changes no values" in team.run("config", "apply", team.path, "--group", "DEFAULT_GROUP").err
@@ -182,7 +187,7 @@ def test_group_and_namespace_limit_the_values(team: Team) -> None:
     assert (team.read("dev")["pool"], team.read("prod")["pool"]) == (2, 4)
 
 
-@pytest.mark.confirms("plain-secret")
+@pytest.mark.confirms("plain-secret", "undoes-change", "unknown-namespace")
 def test_secret_is_shared_and_made_without_its_text(team: Team) -> None:
     team.ok("value", "set", "token", "plain-so-far", "--namespace", "prod")
     declared = "pool: 50\ntoken: {secret: true}\ndb.password: {secret: true, sharedWith: [public]}"
@@ -194,6 +199,7 @@ def test_secret_is_shared_and_made_without_its_text(team: Team) -> None:
     assert "is a secret" in team.refused("value", "get", "token", "--namespace", "prod")
 
 
+@pytest.mark.confirms("undoes-change", "unknown-namespace")
 def test_plan_hides_named_secrets_and_suspicious_values(team: Team) -> None:
     team.ok("config", "set", "old.txt", f"😀 greet {SECRET}dev", "--namespace", "dev")
     team.write({"values.yaml": FILES["values.yaml"] + "api.token: tok-8f3kq29x"})
@@ -203,11 +209,13 @@ def test_plan_hides_named_secrets_and_suspicious_values(team: Team) -> None:
         assert "public/api.token looks like a secret" in printed.err
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_export_names_a_plain_file_with_a_named_secret(team: Team) -> None:
     team.ok("config", "set", "old.txt", f"greet {SECRET}dev", "--namespace", "dev")
     assert "passwords: dev/DEFAULT_GROUP/old.txt." in team.refused("config", "export", "--folder", team.path)
 
 
+@pytest.mark.confirms("undoes-change")
 def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None:
     with stopped.server(seeds={"values": {"a": "1"}}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
@@ -223,6 +231,7 @@ def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None
         ann.ok("config", "apply", tmp_path)
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
     team.write({"configs/ci.txt": "${{ github.sha }}"})
     assert "ci.txt is no template" in team.run("config", "apply", team.path).err
@@ -233,6 +242,7 @@ def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_export_keeps_the_common_files(team: Team) -> None:
     team.ok("value", "set", "pool", "60", "--namespace", "prod")
     for each in ("dev", "prod"):
@@ -257,6 +267,7 @@ def test_export_keeps_the_common_files(team: Team) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("unknown-namespace")
 def test_export_has_exact_values_and_no_secret(team: Team, tmp_path_factory: pytest.TempPathFactory) -> None:
     texts = ["010", "1.10", "", "null", "~", "no", "a: #b", "{a}", "一\r\n😀\u2028\x85 ", "${{ x }}"]
     for number, text in enumerate(texts):

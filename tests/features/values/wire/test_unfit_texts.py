@@ -12,7 +12,6 @@ from support.reviews import CONFIG, KEY, REQUEST, id_of, upload_of
 from support.values import apply, done, publish_template, refusal, served, set_value
 
 TEMPLATE, PLAIN, UNFIT = "a: 1\npassword: ${PW:${{ pw }}}\n", "password: ${{ pw }}\n", "x7}Kp9"
-pytestmark = pytest.mark.confirms("plain-secret", "ends-change")
 HISTORY = "/nacos/v3/admin/cs/history"
 FORCE = {"force": "true"}
 
@@ -44,6 +43,7 @@ def test_each_change_of_a_value_needs_force(admin):
         assert_needs_force(lambda **more: write(id, **more))  # noqa: B023
 
 
+@pytest.mark.confirms("plain-secret")
 def test_each_change_of_a_template_needs_force(admin):
     done(set_value(admin, "pw", UNFIT))
     done(set_value(admin, "other", "1"))
@@ -65,6 +65,7 @@ def test_each_change_of_a_template_needs_force(admin):
     assert_needs_force(partial(admin.ask, "POST", f"{CONFIG}/import", body, namespaceId="prod"), "prod/G/c.yml:2")
 
 
+@pytest.mark.confirms("ends-change", "plain-secret")
 def test_request_is_checked_when_it_is_opened_and_approved(admin, team):
     done(set_value(admin, "pw", UNFIT))
     refusal(publish_template(team.ann, TEMPLATE, **OPEN))
@@ -90,6 +91,7 @@ def test_only_a_new_template_gets_the_type_env_by_its_name(admin):
     assert contents == ["PW='ab #c9'\n", "PW='ab #c9'\n", "PW=ab #c9\n"]
 
 
+@pytest.mark.confirms("plain-secret")
 def test_embedding_program_needs_force(admin, server):
     done(set_value(admin, "pw", UNFIT))
     publish = partial(server._running.node.config.publish, "b.yml", TEMPLATE, namespace="prod", values=True)

@@ -11,7 +11,6 @@ from support.changes import CHANGE
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, User, id_of
 from support.values import APPLY, VALUE, done, publish_template, refusal, served, set_value, show_value
 
-pytestmark = pytest.mark.confirms("plain-secret")
 TEMPLATE = "password: ${{ db.password }}\n"
 NAME = {"namespaceId": "prod", "name": "db.password"}
 
@@ -77,6 +76,7 @@ def test_value_in_use_is_neither_removed_nor_withdrawn(admin):
     assert "in use by public/G/a.yaml" in refusal(set_value(admin, "db.password", sharedWith=""))
 
 
+@pytest.mark.confirms("plain-secret")
 def test_removal_can_be_taken_back_but_gives_no_secret_to_a_plain_value(admin):
     done(admin.ask("DELETE", CONFIG, **KEY))
     done(admin.ask("POST", f"{CHANGE}/undo", id=done(admin.ask("DELETE", VALUE, **NAME))["changeId"]))
@@ -130,6 +130,7 @@ def test_reference_to_a_secret_needs_the_explicit_right(team):
     assert team.audited("value.reveal") == [("cleo", "prod:*:value/db.password", "")]
 
 
+@pytest.mark.confirms("plain-secret")
 def test_value_with_users_becomes_a_secret_only_with_the_right(team):
     done(set_value(team.ann, "token", "none"))
     done(publish_template(team.ann, "a: ${{ token }}", dataId="b.yaml"))
@@ -138,6 +139,7 @@ def test_value_with_users_becomes_a_secret_only_with_the_right(team):
     assert [each["value"] for each in show_value(team.ann, "token")["history"]] == [None]
 
 
+@pytest.mark.confirms("plain-secret")
 def test_rights_to_configurations_do_not_change_values(team):
     done(set_value(team.admin, "host", "db1"))
     done(set_value(team.admin, "api.token", "plain-by-mistake"))

@@ -9,7 +9,6 @@ from features.changes.review.wire.test_review import OPEN, in_node, in_seconds
 from support.reviews import CONFIG, KEY, REQUEST, id_of
 from support.values import VALUE, done, publish_template, read_as_client, refusal, roll_out, served, set_value
 
-pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 TEMPLATE = "url: ${{ url }}\n"
 
 
@@ -56,6 +55,7 @@ def test_added_change_does_not_renew_the_values_of_another(team, id):
     assert "uses the value prod/url" in refusal(team.bob.approve(id, revision=2))
 
 
+@pytest.mark.confirms("ends-change")
 def test_approved_request_is_not_applied_with_another_value(server, team, id):
     done(team.ann.ask("PUT", REQUEST, id=id, scheduledTime=in_seconds(100)))
     done(team.bob.approve(id, revision=2))
@@ -226,6 +226,7 @@ class Orders:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.confirms("ends-change")
 def test_no_order_of_operations_gives_away_a_secret(server, team, seed):
     orders = Orders(server, team, seed)
     for _ in range(400):

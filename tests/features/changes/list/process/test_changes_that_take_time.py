@@ -21,7 +21,6 @@ from support.patience import PATIENCE_S
 from support.reviews import REQUEST, Team
 from support.values import done
 
-pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 PROD = ("--namespace", "prod", "--group", "G")
 STEPS = ("--steps", "50", "--pause", "1")
 
@@ -124,6 +123,7 @@ def test_wrong_secret_reaches_one_application_and_apply_all(tmp_path):
     ],
 )
 @pytest.mark.thorough
+@pytest.mark.confirms("replaces-content")
 def test_write_in_steps_takes_effect_at_its_end(server, admin, words, question, before, after):
     event = admin.run("config", "history", "app", "--json").json()[0]["id"]
     revision = admin.run("value", "history", "pw", "--json").json()[1]["revision"]
@@ -137,6 +137,7 @@ def test_write_in_steps_takes_effect_at_its_end(server, admin, words, question, 
     assert ": finished" in admin.ok("changes", "wait", id)
 
 
+@pytest.mark.confirms("replaces-content")
 def test_person_pauses_and_aborts_by_any_form_of_id(admin):
     started = admin.run("value", "set", "pw", "--secret", *STEPS, "--json", stdin=b"third").json()
     id = started["changeId"]
@@ -170,6 +171,7 @@ def test_options_that_do_not_fit_send_nothing(words, text, monkeypatch):
         assert (text in Commands(server.url).refused(*words.split(), code=2), urls) == (True, [])
 
 
+@pytest.mark.confirms("replaces-content")
 def test_conditions_and_older_servers_refuse_steps(admin, monkeypatch):
     listed = admin.ok("changes")
     assert "already exist" in admin.refused("config", "set", "app", "1", "--create-only", *STEPS)
@@ -184,6 +186,7 @@ def test_conditions_and_older_servers_refuse_steps(admin, monkeypatch):
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("replaces-content")
 def test_rollback_in_steps_asks_before_it_drops_a_reference(server, admin):
     admin.ok("config", "set", "db", "pw=retired")
     admin.ok("config", "set", "db", "pw=${{ pw }}", "--values")
@@ -196,6 +199,7 @@ def test_rollback_in_steps_asks_before_it_drops_a_reference(server, admin):
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("replaces-content")
 def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, meanwhile):
     team.add("rotator")
     admin.ok("permission", "add", "role-rotator", "public:*:value/pw", "w")
@@ -204,6 +208,7 @@ def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, 
     assert ": waiting" in log_in(team, "rotator").refused(*words, stdin=b"third", code=6)
 
 
+@pytest.mark.confirms("replaces-content")
 def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     assert admin.run("config", "set", "app", "b=${{ pw }}2").err == "", "scripts get no new output"
     monkeypatch.setattr(printer.Printer, "hint", printer.Printer.note)
@@ -273,6 +278,7 @@ def test_time_needs_no_login_without_authentication():
         assert (commands.ok("config", "get", "a"), commands.run("config", "get", "b").code) == ("2", 1)
 
 
+@pytest.mark.confirms("replaces-content")
 def test_time_needs_no_review_outside_protection(server, admin, meanwhile):
     meanwhile += [lambda: None, lambda: server.advance(seconds=601), lambda: None]
     lines = admin.ok("value", "set", "pw", "--secret", "--at", from_now(5), "--wait", stdin=b"third").splitlines()

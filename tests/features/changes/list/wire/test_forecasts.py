@@ -13,7 +13,6 @@ from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.patience import PATIENCE_S
 
-pytestmark = pytest.mark.confirms("ends-change", "undoes-change")
 ENDS = {
     "aborts": {"aborted"},
     "outdates": {"not applied"},
@@ -100,9 +99,17 @@ def list_writes(manner):
     return [(name, write) for name, write in WRITES.items() if manner in write.manners]
 
 
+def list_crossings():
+    """Yield each open change with each manner. A request without a time waits for a person, so nothing objects."""
+    for kind in (each for each in OPEN_CHANGES if each != "gray release"):
+        for manner in ("now", "later", "steps", "review"):
+            is_calm = manner != "later" if kind.startswith("request") else manner == "review" and "outdated" not in kind
+            yield pytest.param(kind, manner, marks=() if is_calm else pytest.mark.confirms("ends-change"))
+
+
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("manner", ["now", "later", "steps", "review"])
-@pytest.mark.parametrize("kind", [each for each in OPEN_CHANGES if each != "gray release"])
+@pytest.mark.parametrize(("kind", "manner"), list(list_crossings()))
+@pytest.mark.confirms("undoes-change")
 def test_answer_names_the_later_fate_of_an_open_change(server, site, kind, manner):
     crossed, wrong = {}, {}
     for number, (name, write) in enumerate(list_writes(manner)):
@@ -128,6 +135,7 @@ def test_answer_names_the_later_fate_of_an_open_change(server, site, kind, manne
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("manner", ["now", "later", "steps", "review"])
+@pytest.mark.confirms("undoes-change")
 def test_answer_names_the_gray_release_that_hides_or_ends(site, manner):
     for number, (name, write) in enumerate(list_writes(manner)):
         case = Case(site, number)
@@ -142,6 +150,7 @@ def test_answer_names_the_gray_release_that_hides_or_ends(site, manner):
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("undoes-change")
 def test_table_has_every_endpoint_that_writes_a_version(site, monkeypatch):
     handled, handle = set(), Operation.handle
 

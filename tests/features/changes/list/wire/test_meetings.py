@@ -20,7 +20,6 @@ from support.commands import Commands
 from support.reviews import User
 from support.terminals import type_in
 
-pytestmark = pytest.mark.confirms("replaces-content")
 NAME = "app.yaml"
 KEY = ("public", "DEFAULT_GROUP", NAME)
 BASE = "pool: 5\nlevel: info\n"
@@ -157,7 +156,6 @@ def test_same_keys_move_their_request_to_another_time():
         assert client.changes.get(request).change.due_time == round(later.timestamp() * 1000)
 
 
-@pytest.mark.confirms("ends-change")
 def test_same_keys_renew_their_request_after_a_changed_value():
     with open_team("rw") as (_, client, _):
         client.values.set("host", "db1")
@@ -200,7 +198,6 @@ def test_dry_run_foresees_a_schedule_behind_another_one(client):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("ending", ["withdraw", "reject", "abort"])
-@pytest.mark.confirms("ends-change")
 def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
     with open_team("rw") as (_, client, ann):
         first = client.config.set(NAME, "pool: 6\n", **({"steps": STEPS} if ending == "abort" else {"at": after(1)}))
@@ -212,9 +209,7 @@ def test_end_of_a_change_names_the_schedule_that_builds_on_it(ending, caplog):
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("way", ["steps", "at"])
-@pytest.mark.confirms("ends-change")
-@pytest.mark.confirms("ends-change")
+@pytest.mark.parametrize("way", [pytest.param("steps", marks=pytest.mark.confirms("ends-change")), "at"])
 def test_writer_learns_of_no_change_that_it_may_not_view(way):
     with open_team("w") as (_, client, ann):
         client.config.set(NAME, "pool: 6\n", **{way: STEPS if way == "steps" else after(1)})

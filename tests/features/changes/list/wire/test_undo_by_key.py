@@ -70,9 +70,12 @@ def test_undo_names_its_key_that_has_changed_again(client):
 
 @pytest.mark.parametrize(
     ("content", "options"),
-    [("a: 2\nb: 2\n", {"description": "new"}), ("a: 2\nb: [\n", {}), ("a: 2\nb: 2\n", {"type": "properties"})],
+    [
+        ("a: 2\nb: 2\n", {"description": "new"}),
+        pytest.param("a: 2\nb: [\n", {}, marks=pytest.mark.confirms("invalid-syntax")),
+        ("a: 2\nb: 2\n", {"type": "properties"}),
+    ],
 )
-@pytest.mark.confirms("invalid-syntax", "replaces-content")
 def test_undo_refuses_after_a_change_that_is_not_one_of_keys(client, content, options):
     client.config.set(NAME, "a: 1\nb: 1\n")
     change = client.config.set(NAME, "a: 2\nb: 1\n")

@@ -12,7 +12,6 @@ from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import Team, upload_of
 
-pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 NAME = "a.yaml"
 TODAY = "x: 1\ny: 1\npassword: retired-123456\n"
 OTHER = "x: 9\ny: 1\npassword: rotated-123456\n"
@@ -71,6 +70,7 @@ def test_scheduled_write_names_the_earlier_change(client, first):
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("write", [edit, undo, promote_release])
+@pytest.mark.confirms("ends-change")
 def test_write_does_not_end_a_rollout(client, write):
     other = client.config.set(NAME, OTHER, steps=[50])
     for terms in ({}, {"review": "why"}, {"at": at(2)}):
@@ -80,6 +80,7 @@ def test_write_does_not_end_a_rollout(client, write):
 
 
 @pytest.mark.thorough
+@pytest.mark.confirms("ends-change")
 def test_approval_does_not_end_a_later_rollout(server, client):
     asked = edit(client, review="why")
     other = client.config.set(NAME, OTHER, steps=[50])

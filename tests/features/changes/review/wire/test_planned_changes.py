@@ -13,7 +13,6 @@ from support.commands import Commands
 from support.reviews import Team, id_of
 from support.values import done, publish_template, served, set_value
 
-pytestmark = pytest.mark.confirms("replaces-content", "ends-change")
 STEPS = ("--steps", "25,100", "--pause", "10m")
 
 
@@ -90,8 +89,15 @@ def test_sale_begins_and_ends(server, ann):
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("kind", [("config", "set", "a.yaml"), ("value", "set", "discount")], ids=str)
-@pytest.mark.confirms("invalid-syntax")
+@pytest.mark.parametrize(
+    "kind",
+    [
+        pytest.param(("config", "set", "a.yaml"), marks=pytest.mark.confirms("invalid-syntax")),
+        ("value", "set", "discount"),
+    ],
+    ids=str,
+)
+@pytest.mark.confirms("ends-change")
 def test_known_conflict_is_refused_with_the_id(ann, kind):
     first = find_id(ann.ok(*kind, "1", *(time := at(2000))))
     for options in (time, at(1000)):
@@ -103,6 +109,7 @@ def test_known_conflict_is_refused_with_the_id(ann, kind):
     assert f"{second} comes before this change, but is outdated" in ann.refused(*kind, "3", *at(5000))
 
 
+@pytest.mark.confirms("ends-change")
 def test_secret_that_changes_between_two_schedules_is_not_overwritten(server, ann):
     setting = ("value", "set", "key", "--secret")
     ann.ok(*setting, stdin=b"first-text")
@@ -136,7 +143,7 @@ def test_reviewed_templates_and_values_build_on_each_other(server, team):
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("kind", ["steps", "time", "review"])
+@pytest.mark.parametrize("kind", [pytest.param("steps", marks=pytest.mark.confirms("ends-change")), "time", "review"])
 def test_apply_is_opened_once_and_ends_with_its_revert(ann, kind):
     options = {"steps": STEPS, "time": at(1000), "review": ("--review", "sale")}[kind]
     ann.commit(50, a="sale: on", b="new: 1")
@@ -152,7 +159,11 @@ def test_apply_is_opened_once_and_ends_with_its_revert(ann, kind):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("options", [STEPS, ("--review", "sale")], ids=["steps", "review"])
+@pytest.mark.parametrize(
+    "options",
+    [pytest.param(STEPS, marks=pytest.mark.confirms("ends-change")), ("--review", "sale")],
+    ids=["steps", "review"],
+)
 def test_next_commit_replaces_only_the_own_open_apply(server, ann, options):
     ann.commit(a="sale: on").apply(*options)
     (first,) = ann.list_open()

@@ -324,7 +324,6 @@ def test_secrets_are_hidden_until_revealed(team: Team) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.confirms("replaces-content")
 def test_scheduled_request_is_applied_at_its_time_unless_stale(server: Server, team: Team) -> None:
     first, second = team.ann.request(NEW, reviewAt=in_seconds(300)), team.ann.request("x: 1", reviewAt=in_seconds(600))
     assert [team.bob.approve(id).json["data"]["state"] for id in (first, second)] == ["scheduled"] * 2

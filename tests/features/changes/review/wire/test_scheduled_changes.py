@@ -9,8 +9,6 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, User, id_of, upload_of
 from support.values import done, publish_template, refusal, roll_out, served, set_value
 
-pytestmark = pytest.mark.confirms("ends-change", "replaces-content", "plain-secret", "unknown-namespace")
-
 
 @pytest.fixture
 def server():
@@ -107,6 +105,7 @@ def test_author_needs_the_rights_at_its_time(server, team):
     assert_not_applied(server, team, id, "ann has lost the right to make this change")
 
 
+@pytest.mark.confirms("plain-secret")
 def test_making_a_secret_needs_the_right_at_its_time(server, team):
     done(set_value(team.ann, "key", "none"))
     done(publish_template(team.bob, "a: ${{ key }}", dataId="b.yaml"))
@@ -116,6 +115,7 @@ def test_making_a_secret_needs_the_right_at_its_time(server, team):
     assert_not_applied(server, team, id, "ann has lost the right to make this change")
 
 
+@pytest.mark.confirms("ends-change")
 def test_outdated_change_can_be_renewed_and_scheduled_again(server, team):
     done(set_value(team.ann, "host", "db1"))
     id = id_of(publish_template(team.ann, "a: ${{ host }}", **later()))
@@ -128,6 +128,7 @@ def test_outdated_change_can_be_renewed_and_scheduled_again(server, team):
     assert served(team.ann) == "a: db2"
 
 
+@pytest.mark.confirms("unknown-namespace")
 def test_changes_are_scheduled_moved_and_withdrawn_without_authentication():
     with stopped.server() as server:
         anyone = User(server.port, "")
