@@ -143,6 +143,8 @@ class GrayReleases:
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = await _find_running(remote, key, name)
         name, md5 = found.release.name, found.version.md5
+        if remote.review and (terms.get("force") is True or remote.has_confirmed("undoes-change")):
+            remote.accept("undoes-change")  # a later promotion then replaces planned contents, which no objection asks
         await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5)
         return remote.conclude(ChangedRelease(name, md5))
 
