@@ -74,7 +74,7 @@ def test_doctor_finds_no_problem_at_healthy_server(node: NodeThread) -> None:
     assert "clients must log in" in examine(node.port, node.port + 1000)
     refused = examine(node.port, node.port + 1000, login=Login("nacos", "x"))
     assert "user name or password of nacos is wrong" in refused
-    assert "`nacos-core user password nacos`" in refused
+    assert 'users.set_password("nacos", ...)' in refused
 
 
 @pytest.mark.parametrize(

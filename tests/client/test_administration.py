@@ -190,7 +190,7 @@ def test_errors_name_arguments_instead_of_options(client, tmp_path):
         (tmp_path / folder).mkdir()
         (tmp_path / folder / "system.txt").write_text(folder)
     client.ai.publish("prompt", tmp_path / "one" / "system.txt")
-    with pytest.raises(nacos_core.SettingsError, match="give name='two' for a prompt of its own, or name='system'"):
+    with pytest.raises(nacos_core.SettingsError, match='give name="two" for a prompt of its own, or name="system"'):
         client.ai.publish("prompt", tmp_path / "two" / "system.txt")
 
     assert cli.main(["key", "new", str(tmp_path / "key")]) == 0

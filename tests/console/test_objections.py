@@ -19,6 +19,7 @@ def edit(node, open_view, text):
 def test_dialog_shows_the_objection_and_one_click_confirms_it(node, open_view):
     page, stored = edit(node, open_view, "hosts: [a")
     expect(page.get_by_role("alert")).to_contain_text("a.yaml is not valid yaml")
+    expect(page.get_by_role("alert")).to_contain_text("Correct it, or choose the type text")
     buttons(page, "Cancel", "Publish anyway")
     assert (stored(), accessibility_errors(page)) == ("port: 1\n", [])
     page.get_by_role("button", name="Publish anyway").click()
@@ -35,6 +36,8 @@ def test_reference_is_objected_to_while_the_switch_is_off(node, open_view):
     page.get_by_label("Fill in values").uncheck()
     page.get_by_role("button", name="Review and publish").click()
     expect(dialog).to_contain_text("clients would get ${{ db.host }} as it is written")
+    expect(dialog).to_contain_text("Switch on “Fill in values” to have it filled in.")
+    expect(dialog).not_to_contain_text("--values")
     assert stored() == "port: 1\n"
     page.get_by_role("button", name="Publish anyway").click()
     expect(dialog).to_have_count(0)

@@ -7,7 +7,7 @@ import pytest
 
 SOURCES = Path(__file__).parents[2] / "console" / "src"
 TABLES = sorted(path for path in SOURCES.rglob("texts.ts") if path.parent != SOURCES)
-TABLES.append(SOURCES / "api" / "reasons.ts")
+TABLES += (SOURCES / "api" / "reasons.ts", SOURCES / "api" / "diagnostics.ts")
 CHINESE = re.compile(r"[\u4e00-\u9fff]")
 # `name: ["English", "Chinese"]`, on one line or on several. A name in quotes is a code of the node.
 _entry = re.compile(r'^  (\w+|"[\w-]+"): \[\s*"((?:[^"\\]|\\.)*)",\s*"((?:[^"\\]|\\.)*)",?\s*\],$', re.MULTILINE)

@@ -1,5 +1,7 @@
 """A mistake leaves the stored data as it is until its confirmation, and an ordinary write needs none."""
 
+import json
+import re
 import shlex
 
 import pytest
@@ -11,6 +13,9 @@ from support.commands import Commands
 from support.patience import PATIENCE_S
 from support.terminals import type_in
 from support.wire.client import call_http
+
+OPTION = re.compile(r"(?<![\w-])--[a-z]|`nacos-core (?!ai`)")
+"""An option or a command, of which a Python caller is told neither."""
 
 
 class Site:
@@ -72,21 +77,41 @@ def test_script_needs_force_for_a_mistake(site, write):
     refused = site.run("--json")
     assert (refused.code, site.is_unchanged) == (1, True), refused
     assert f'"code": "{write.code}"' in refused.out
-    assert "repeat it with --force" in refused.err
-    assert site.run("--force").code == 0
+    assert refused.err.endswith(f"repeat it with --force={write.code}\n")
+    forced = site.run(f"--force={write.code}")
+    assert (forced.code, "overrode" in forced.err) == (0, False), forced
+    assert site.is_unchanged != write.has_effect
+
+
+@pytest.mark.sweep(4)
+@rows(MISTAKES, "line")
+def test_force_without_codes_names_what_it_overrode(site, write):
+    forced = site.run("--force", "--json")
+    assert (forced.code, f"overrode the objection {write.code}: " in forced.err) == (0, True), forced
+    assert {each["code"] for each in json.loads(forced.out)["overridden"]} == {write.code}
     assert site.is_unchanged != write.has_effect
 
 
 @pytest.mark.sweep(12)
 @rows(MISTAKES, "call")
-def test_python_needs_the_code_of_a_mistake(site, write):
+def test_python_needs_the_code_of_a_mistake(site, write, caplog):
     with pytest.raises(nacos_core.Objected, match=rf'Nothing was written.*force=\["{write.code}"\]') as raised:
         write.call(site.client, force=["cuts-off"])
     assert {each.code for each in raised.value.objections} == {write.code}
     assert all(each.text and each.remedy for each in raised.value.objections)
+    assert not OPTION.search(" ".join(map(str, (raised.value, *raised.value.objections))))
     assert site.is_unchanged
-    write.call(site.client, force=[write.code])
+    change = write.call(site.client, force=raised.value.codes)
     assert site.is_unchanged != write.has_effect
+    assert not OPTION.search(" ".join((change.note, *change.warnings, *map(str, change.meetings), caplog.text)))
+
+
+@pytest.mark.sweep(4)
+@rows(MISTAKES, "call")
+def test_python_learns_what_it_overrode(site, write):
+    change = write.call(site.client, force=True)
+    assert {each.code for each in change.overridden} == {write.code}
+    assert any(each.startswith(f"overrode the objection {write.code}: ") for each in change.warnings)
 
 
 @pytest.mark.sweep(4)
@@ -95,6 +120,7 @@ def test_route_needs_the_header_for_a_mistake(site, write):
     refused = site.post()
     assert (refused.status, refused.json["code"], site.is_unchanged) == (400, 20422, True), refused
     assert [each["code"] for each in refused.json["data"]["objections"]] == [write.code]
+    assert refused.json["data"]["detail"].endswith(f"(parameter force={write.code})")
     assert site.post(**{"Nacos-Force": write.code}).status in (200, 202)
     assert site.is_unchanged != write.has_effect
 

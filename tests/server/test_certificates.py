@@ -65,7 +65,7 @@ def test_unusable_file_is_refused_with_its_reason(pair: tuple[str, str], tmp_pat
 def test_settings_that_contradict_each_other_are_refused() -> None:
     file = Path("a.pem")
     for given in ({"tls_cert": file}, {"tls_key": file}, {"tls_client_ca": file}):
-        with pytest.raises(SettingsError, match="--tls-cert and --tls-key"):
+        with pytest.raises(SettingsError, match="`tls_cert` and `tls_key`"):
             check(Settings(**given), ["127.0.0.1"])
 
 

@@ -175,7 +175,10 @@ BAD_FOLDERS: dict[str, tuple[dict[str, str | bytes], str]] = {
     "public": ({"namespaces/public/configs/a": "a"}, r"namespaces/public: this is the default namespace"),
     "file for a namespace": ({"namespaces/a": "a"}, r"namespaces/a is not a folder"),
     "no YAML": ({"services.yaml": "a:\n\t- b"}, r"services.yaml: line 2: found character '\\t'"),
-    "no-break space": ({"services.yaml": "a:\n- ip:\xa010.0.0.7\n  port: 8"}, r"line 3: .* contains a no-break space"),
+    "no-break space": (
+        {"services.yaml": "a:\n- ip:\xa010.0.0.7\n  port: 8"},
+        r"line 3: .* contains a no-break or wide space",
+    ),
     "empty services": ({"services.yaml": ""}, r"services.yaml: it is empty"),
     "service twice": ({"services.yaml": "a: []\nb: []\na: []"}, r"services.yaml: line 3: a is there twice"),
     "service in two forms": ({"services.yaml": "a: []\nDEFAULT_GROUP/a: []"}, r"'DEFAULT_GROUP/a': it is there twice"),

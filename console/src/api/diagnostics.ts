@@ -1,12 +1,13 @@
 /** The diagnostics of the node. Their sentences name parameters and actions as data, and this is their reader. */
 
 import { type Text, translate } from "../texts";
-import { fields, isAnything, isText, listOf, mapOf, optional } from "./shapes";
+import { fields, isText, listOf, mapOf, optional } from "./shapes";
 
 interface Parameter {
   kind: "parameter";
   name: string;
   value?: unknown;
+  option?: string;
 }
 
 export interface Action {
@@ -19,20 +20,26 @@ export interface Action {
 
 export type Part = string | Parameter | Action;
 
-const isMention = fields({ kind: isText, name: optional(isText), command: optional(isText), value: isAnything });
-const isPart = (value: unknown): value is Part => isText(value) || isMention(value);
+export interface Diagnostic {
+  code: string;
+  text: string;
+  remedy?: string | null;
+  item?: string | null;
+  arguments?: Record<string, string> | null;
+  textParts?: Part[] | null;
+  remedyParts?: Part[] | null;
+}
 
-export const isDiagnostic = fields({
-  code: isText,
-  text: isText,
-  remedy: optional(isText),
-  item: optional(isText),
-  arguments: optional(mapOf(isText)),
-  textParts: optional(listOf(isPart)),
-  remedyParts: optional(listOf(isPart)),
-});
+// These are functions, because `shapes.ts` imports this module through `client.ts`.
+function isPart(value: unknown): value is Part {
+  return isText(value) || fields({ kind: isText, name: optional(isText), command: optional(isText) })(value);
+}
 
-export type Diagnostic = typeof isDiagnostic extends (value: unknown) => value is infer Found ? Found : never;
+export function isDiagnostic(value: unknown): value is Diagnostic {
+  const parts = optional(listOf(isPart));
+  const texts = { code: isText, text: isText, remedy: optional(isText), item: optional(isText) };
+  return fields({ ...texts, arguments: optional(mapOf(isText)), textParts: parts, remedyParts: parts })(value);
+}
 
 /** The fields of the console, by the names of their parameters. A name with a value comes first. */
 const FIELDS: Record<string, Text> = {
@@ -48,7 +55,7 @@ const FIELDS: Record<string, Text> = {
 /** The buttons and pages of the console, by the commands that do the same. `{0}` is their first argument. */
 const PLACES: Record<string, Text> = {
   "ai": ["the page “AI registry”", "“AI 注册中心”页面"],
-  "changes": ["the page “Changes”", "“变更”页面"],
+  "changes": ["the page “Changes”", "“变更记录”页面"],
   "changes renew": ["“Renew” on the page of {0}", "{0} 页面上的“更新基准”"],
   "changes show": ["the page of {0}", "{0} 的页面"],
   "changes submit": ["“Request review” on the page of {0}", "{0} 页面上的“提交审核”"],
@@ -57,13 +64,20 @@ const PLACES: Record<string, Text> = {
   "config get": ["the template", "模板"],
   "config gray": ["the page “Gray releases”", "“灰度发布”页面"],
   "config gray list": ["the page “Gray releases”", "“灰度发布”页面"],
-  "config history": ["its history", "其历史记录"],
+  "config history": ["the page “Versions”", "“版本”页面"],
   "config key set": ["the table of keys", "配置项表格"],
   "namespace add": ["the page “Namespaces”", "“命名空间”页面"],
+  "namespace protect": ["the page “Namespaces”", "“命名空间”页面"],
+  "namespace unprotect": ["the page “Namespaces”", "“命名空间”页面"],
   "status": ["the overview", "概览"],
   "value set": ["the page “Values”", "“变量”页面"],
 };
 const THE_CHANGE: Text = ["the change", "该变更"];
+
+/** Return the actions among the parts of a sentence. */
+export function listActions(parts: readonly unknown[] | null | undefined): Action[] {
+  return (parts ?? []).filter(isPart).filter((each): each is Action => !isText(each) && each.kind === "action");
+}
 
 /** Return the name of a parameter, with its value if that is a switch. */
 export function nameParameter({ name, value }: Parameter): string {
@@ -72,7 +86,7 @@ export function nameParameter({ name, value }: Parameter): string {
 
 /** Return an action as an operator types it. Only those without a place in the console are shown so. */
 export function spellCommand({ command, arguments: given = [], rest = "", parameters = [] }: Action): string {
-  const options = parameters.map(({ name, value }) => `--${name.replaceAll("_", "-")}${value === true ? "" : ` ${value}`}`);
+  const options = parameters.map(({ name, value, option }) => option ?? `--${name.replaceAll("_", "-")}${value === true ? "" : ` ${value}`}`);
   return `\`${["nacos-core", command, ...given, rest, ...options].filter(Boolean).join(" ")}\``;
 }
 

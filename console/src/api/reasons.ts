@@ -80,15 +80,11 @@ export function toReason({ code, arguments: given }: Diagnostic): Reason {
   return { ...given, code };
 }
 
-/** What a parser has found follows the first colon of the message. It may quote a content, so it is no argument. */
-export function decodeReason(coded: string, message: string): Reason {
-  return { why: message.slice(message.indexOf(": ") + 2), ...Object.fromEntries(new URLSearchParams(coded)) };
-}
-
 /** Return the code and the arguments of a refusal. */
-export function readReason(response: Response, code: number, message: string): Reason {
+export function readReason(response: Response, code: number, message: string, diagnostic?: Diagnostic): Reason {
+  if (diagnostic && diagnostic.code !== "other") return toReason(diagnostic);
   const given = response.headers.get("Nacos-Reason");
-  if (given) return decodeReason(given, message);
+  if (given) return Object.fromEntries(new URLSearchParams(given));
   if (`quota-${code}` in REASONS) return { code: `quota-${code}` };
   const [, unfit, empty] = OF_FIELD.exec(message) ?? [];
   const field = FIELDS.find(([pattern]) => pattern.test(unfit ?? empty ?? ""))?.[1];

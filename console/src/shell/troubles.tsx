@@ -1,6 +1,7 @@
 /** The troubles of the node and its cluster, below the header of every view. The overview lists them itself. */
 
 import { api, type Data } from "../api/client";
+import { listActions, spellCommand } from "../api/diagnostics";
 import { useData } from "../components/data";
 import { Icon } from "../components/icons";
 import { WithCode } from "../components/with_code";
@@ -66,18 +67,17 @@ const CHINESE: Record<string, string> = {
   work_held: "强制提升后，定时变更和分批发布已暂停，因为它们可能已在原主站点被取消：请用 `nacos-core changes --open` 查看，撤回或撤销不需要的变更，再运行 `nacos-core cluster resume`",
 };
 
-/** The node adds this remedy to several kinds if a standby site exists. */
-const PROMOTION = /`nacos-core cluster promote \S+ --force`/;
-const SERVICE = /^the instance list of (\S+) in namespace (\S+)/;
+/** The texts of these kinds name a forced promotion themselves. */
+const NAME_PROMOTION = new Set(["awaiting_promotion", "primary_unreachable"]);
 
-function describe({ kind, text, members, origin }: Trouble): string {
+function describe({ kind, text, members, origin, arguments: given, textParts }: Trouble): string {
   let chinese = CHINESE[kind];
   if (chinese === undefined) return text;
-  const promotion = PROMOTION.exec(text);
-  if (promotion && !chinese.includes("--force")) chinese += `；若主站点已失去多数，请在备用站点运行 ${promotion[0]}`;
+  // The node adds this remedy to several kinds if a standby site exists.
+  const promotion = listActions(textParts).find((each) => each.command === "cluster promote" && each.parameters?.length);
+  if (promotion && !NAME_PROMOTION.has(kind)) chinese += `；若主站点已失去多数，请在备用站点运行 ${spellCommand(promotion)}`;
   const [first = "", second = ""] = members;
-  const reason = /\((.*)\)/.exec(text)?.[1] ?? "";
-  const [, name, namespace] = SERVICE.exec(text) ?? [];
+  const { reason = "", name, namespace } = given;
   const service = name ? `命名空间 ${namespace} 中 ${name} ` : "某个服务（运行 `nacos-core status` 查看）";
   const values = { service, reason, first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);

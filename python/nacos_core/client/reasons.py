@@ -6,9 +6,12 @@ constant words, numbers of lines, and names that the program has declared.
 
 import re
 from collections.abc import Collection, Iterable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.patterns import compile_later
+
+if TYPE_CHECKING:
+    from nacos_core.formats.binding.model import Unbindable
 
 _NAMED_COUNT: Final = 5
 _PLACES: Final = compile_later(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
@@ -19,11 +22,10 @@ _EXPECTED: Final = compile_later(
 )
 
 
-def explain_syntax(error: Exception, format: str) -> str:
+def explain_syntax(error: Unbindable, format: str) -> str:
     """Return the reason for a content that cannot be parsed."""
-    line = re.search(r"\bline (\d{1,7})(?:,? column \d+| is not NAME=VALUE)", str(error))
-    hint = ": it has a no-break or wide space" if "no-break or wide space" in str(error) else ""
-    return f"cannot be read as {format}" + (f", line {line[1]}" if line else "") + hint
+    line = f", line {error.fault.line}" if error.fault and error.fault.line else ""
+    return f"cannot be read as {format}{line}" + (": it has a no-break or wide space" if error.has_odd_space else "")
 
 
 def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) -> str:

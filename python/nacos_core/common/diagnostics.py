@@ -80,5 +80,5 @@ def pair_warnings(warnings: list[str], diagnostics: list[Diagnostic]) -> None:
 
 
 def refusal(code: str, text: Message, /, **arguments: str | int) -> Diagnostic:
-    """Return the message of an error that has a code, so that the console can word it. Arguments quote no secret."""
+    """Return the message of an error that has a code, so that the console can word it."""
     return Diagnostic.of(code, text, arguments={name: str(it) for name, it in arguments.items()}, severity="error")

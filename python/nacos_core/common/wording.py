@@ -158,7 +158,7 @@ class Reader:
 METHODS: Final = {
     "access report": "access.report",
     "ai grant": "ai.grant",
-    "ai publish": "ai.save",
+    "ai publish": "ai.publish",
     "ai set": "ai.update",
     "changes": "changes.list",
     "changes renew": "changes.renew",
@@ -172,7 +172,6 @@ METHODS: Final = {
     "cluster resume": "cluster.resume",
     "cluster secret retire": "cluster.retire_secret",
     "cluster secret status": "cluster.secrets",
-    "cluster unmerged": "cluster.unmerged",
     "config apply": "config.apply",
     "config delivery": "config.delivery",
     "config export": "config.export_folder",
@@ -190,7 +189,6 @@ METHODS: Final = {
     "namespace list": "namespaces.list",
     "namespace protect": "namespaces.protect",
     "namespace unprotect": "namespaces.unprotect",
-    "naming drain": "naming.drain",
     "naming nearest": "naming.set_nearest",
     "role limit": "roles.limit",
     "signing-key retire": "access.retire_key",
@@ -206,6 +204,8 @@ METHODS: Final = {
     "value share": "values.share",
 }
 """The method of the Python client for each command. Any other action is one for a shell, such as a login."""
+_READ_INPUT: Final = ("user password", "value set")
+"""These commands ask for what their methods take as a further argument."""
 _NO_ARGUMENTS: Final = ("namespace", "template")
 """A client has one namespace, and its method for stored contents always returns the template."""
 
@@ -219,7 +219,7 @@ class _PythonReader(Reader):
         if action.command not in METHODS:
             return super().spell_action(action)
         named = [each for each in action.parameters if each.name not in _NO_ARGUMENTS]
-        given = [*map(_spell_literal, action.arguments), *["..."] * bool(action.rest)]
+        given = [*map(_spell_literal, action.arguments), *["..."] * bool(action.rest or action.command in _READ_INPUT)]
         given += (f"{each.name}=..." if each.value is msgspec.UNSET else self.spell_parameter(each) for each in named)
         return f"{METHODS[action.command]}({', '.join(given)})"
 

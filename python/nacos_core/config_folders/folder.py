@@ -479,11 +479,11 @@ def _parse_yaml(text: str) -> Any:
     try:
         loaded = yaml.load(text, _loader())
         if spaces.has_odd_space(text) and (found := list(spaces.find_in_yaml(text, read_yaml(text, Tolerance.ANY)))):
-            raise Malformed.within(text, min(found), spaces.PROBLEM)
+            raise spaces.refuse(text, min(found))
         return loaded
     except yaml.MarkedYAMLError as error:
         number = error.problem_mark.line + 1 if error.problem_mark else 1
-        raise ValueError(spaces.add_hint(f"line {number}: {error.problem}", text)) from None
+        raise ValueError(spaces.add_hint(Malformed(f"line {number}: {error.problem}", number), text)) from None
     except yaml.YAMLError as error:
         raise ValueError(" ".join(str(error).split())) from None
     except RecursionError:

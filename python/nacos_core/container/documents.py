@@ -64,7 +64,7 @@ def read_documents(path: Path) -> list[Document]:
     if path.suffix == ".xml":
         return [_parse_xml(text, path)]
     if (at := next(spaces.find_in_properties(text), None)) is not None:
-        raise SettingsError(f"{path}: {Malformed.within(text, at, spaces.PROBLEM)}")
+        raise SettingsError(f"{path}: {spaces.refuse(text, at)}")
     return parse_properties(text)
 
 
@@ -89,7 +89,7 @@ def _parse_yaml(text: str, path: Path) -> list[Document]:
     try:
         nodes = read_yaml(text, Tolerance.OTHER_PARSERS)
         if found := list(spaces.find_in_yaml(text, nodes)):
-            raise Malformed.within(text, min(found), spaces.PROBLEM)
+            raise spaces.refuse(text, min(found))
         roots = list(map(construct, nodes))
         return [_to_document(each, str(path)) for each in roots if each is not None]
     except SettingsError:

@@ -52,7 +52,7 @@ def load_json(text: str, read_float: Callable[[str], object] = float) -> Any:
     try:
         return json.loads(text, parse_constant=refuse, parse_float=read_float)
     except json.JSONDecodeError as error:
-        raise Malformed(str(error)) from None
+        raise Malformed(str(error), error.lineno, error.msg) from None
 
 
 def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[str, Any]:

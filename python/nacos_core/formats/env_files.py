@@ -33,7 +33,7 @@ def scan_assignments(text: str, *, takes_bare_names: bool) -> Iterator[Assignmen
             yield Assignment(each.key, each.value, at + len(blank))
         elif each.error or each.key is not None:
             line = each.original.line + blank.count("\n")
-            raise Malformed(f"line {line} is not NAME=VALUE")
+            raise Malformed(f"line {line} is not NAME=VALUE", line)
         at += len(written)
 
 

@@ -37,19 +37,21 @@ _TOML_ERROR: Final = re.compile(
 class Malformed(ValueError):
     """A content is not of its type. The message quotes nothing of it. ``line`` counts from 1, and is 0 if unknown."""
 
-    def __init__(self, message: str, line: int = 0) -> None:
+    def __init__(self, message: str, line: int = 0, problem: str = "") -> None:
         super().__init__(message)
         self.line = line
+        self.problem = problem or message
+        """The message without its place."""
 
     @classmethod
     def at(cls, mark: yaml.Mark | yaml._yaml.Mark, problem: str) -> Malformed:
         """Return the error for a problem at a place in YAML."""
-        return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}", mark.line + 1)
+        return cls(f"{problem}, at line {mark.line + 1}, column {mark.column + 1}", mark.line + 1, problem)
 
     @classmethod
     def within(cls, text: str, at: int, problem: str) -> Malformed:
         """Return the error for a problem at a position of a text."""
-        return cls(f"{problem}, at {describe_place(text[:at])}", _find_last_line(text[:at]))
+        return cls(f"{problem}, at {describe_place(text[:at])}", _find_last_line(text[:at]), problem)
 
 
 def describe_place(before: str) -> str:
@@ -88,4 +90,6 @@ def explain_toml(error: ValueError, text: str) -> Malformed:
     if found is None:
         return Malformed("a value is out of range")
     problem = found[1].strip().replace("Cannot declare", "A table is there twice")
-    return Malformed(f"{problem}, at {found[2] or describe_place(text)}", int(found[3] or 0))
+    return Malformed(
+        f"{problem}, at {found[2] or describe_place(text)}", int(found[3] or _find_last_line(text)), problem
+    )

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from nacos_core.common.patterns import compile_later
+from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import read_entries
 from nacos_core.formats.tree import Node
 
@@ -28,21 +29,36 @@ def has_odd_space(text: str) -> bool:
     return not text.isascii() and _ANY.search(text) is not None
 
 
-def add_hint(error: object, content: str | bytes) -> str:
-    """Return the error of a parser, and name such a space if it may be the cause.
+class OddSpace(Malformed):
+    """A content parses, but such a space changes its meaning."""
+
+
+def refuse(text: str, at: int) -> Malformed:
+    """Return the error for such a space at a position of a text."""
+    return OddSpace.within(text, at, PROBLEM)
+
+
+def find_cause(error: BaseException, content: str | bytes) -> int:
+    """Return the line of such a space that may have caused the error of a parser; 0 if there is none.
 
     It may if it is in the line that the parser names, or in the one before. Otherwise it must stand where no format
     has a use for it.
     """
-    message, text = str(error), content if isinstance(content, str) else content.decode(errors="replace")
-    if _NAME in message or not has_odd_space(text):
-        return message
-    named = re.search(r"\bline (\d+)(?:,? column|:)", message)
-    lines = list(enumerate(text.split("\n", int(named[1]))[: int(named[1])], 1))[-2:] if named else []
+    text = content if isinstance(content, str) else content.decode(errors="replace")
+    if not has_odd_space(text):
+        return 0
+    named = error.line if isinstance(error, Malformed) else getattr(error, "lineno", 0)  # as ``json`` names it
+    lines = list(enumerate(text.split("\n", named)[:named], 1))[-2:]
     number = next((at for at, line in reversed(lines) if has_odd_space(line)), 0)
     if not number and (found := _BETWEEN_TOKENS.search(text)):
         number = text.count("\n", 0, found.end()) + 1
-    return f"{message}; line {number} contains {_NAME}: replace it with a plain space" if number else message
+    return number
+
+
+def add_hint(error: BaseException, content: str | bytes) -> str:
+    """Return the error of a parser, and name such a space if it may be the cause."""
+    number = 0 if isinstance(error, OddSpace) else find_cause(error, content)
+    return f"{error}; line {number} contains {_NAME}: replace it with a plain space" if number else str(error)
 
 
 def changes_plain_text(text: str, *, is_key: bool) -> bool:

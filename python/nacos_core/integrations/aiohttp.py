@@ -49,6 +49,7 @@ class ServiceMiddleware:
             metadata=metadata,
             attempts=attempts,
         )
+        self._balancer.bypass = "pass middlewares=()"
 
     async def __call__(
         self, request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType
@@ -86,7 +87,7 @@ class ServiceMiddleware:
                 url.scheme, url.host or "", port, request.method, url.path, can_resend=can_resend
             )
         except SettingsError as error:
-            raise InvalidCall(str(error).replace("mount a plain transport", "pass middlewares=()")) from None
+            raise InvalidCall(str(error)) from None
 
 
 def _direct(request: aiohttp.ClientRequest, call: HttpCall, url: URL, host: str, name: str | None) -> None:

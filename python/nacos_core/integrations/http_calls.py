@@ -21,6 +21,9 @@ _ID: Final = re.compile(r"/(?!v\d+/)[^/\d]*\d[^/]*")
 class HttpBalancer(Balancer):
     """The state that the requests of one transport share."""
 
+    bypass = "mount a plain transport"
+    """How the user of its library sends a request past it."""
+
     def __init__(
         self,
         client: BlockingClient | Client,
@@ -62,10 +65,10 @@ class HttpBalancer(Balancer):
             return None
         if service is None and "." in host:
             raise SettingsError(
-                f"cannot tell whether {host} is a service: list it in services=[...], or mount a plain transport for it"
+                f"cannot tell whether {host} is a service: list it in services=[...], or {self.bypass} for it"
             )
         if port is not None:
-            raise SettingsError(f"a service has no port, got {host}:{port}: remove it, or mount a plain transport")
+            raise SettingsError(f"a service has no port, got {host}:{port}: remove it, or {self.bypass}")
         is_repeatable = can_resend and method.upper() in _IDEMPOTENT
         route = f"{method} {_ID.sub('/*', path[:_ROUTE_CHARACTERS_MAX])}"
         return HttpCall(self, service or ServiceName(self._group, host), route, is_repeatable, scheme, host)

@@ -6,6 +6,7 @@ from typing import Final
 
 from nacos_core import limits
 from nacos_core.client.any_server.model import Remark, Row
+from nacos_core.common.wording import HTTP
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive_names import is_system_file
 from nacos_core.domain.config.attributes import COLUMNS
@@ -72,6 +73,8 @@ def read_archive(unpacked: archive.Archive, namespace: str, *, is_public: bool =
             yield Row("config_tags_relation", (*_KEY, "tag_name"), [*key, each.tags])
     for group, data_id, why in unpacked.refused:
         yield Remark("configurations", f"{namespace}/{group}/{data_id}", why)
+    if unpacked.remedy:
+        yield Remark("", namespace, HTTP.render(unpacked.remedy))
     for entry in unpacked.unrecognized:
         if not is_system_file(entry):
             yield Remark("configurations", entry, "the archive does not have it as GROUP/DATA_ID with its metadata")

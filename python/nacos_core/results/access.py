@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.wording import HTTP, Message, Parts, keep_data
 from nacos_core.results.accounts import Right
 from nacos_core.results.conversions import OptionalTime, Time
 
@@ -124,3 +125,10 @@ class HardeningStep(msgspec.Struct, rename="camel"):
     is_done: bool
     text: str
     """Its aim. For a missing step also the remedy."""
+    text_parts: Parts = ()
+    """The text with its actions as data; empty if it names none."""
+
+    @classmethod
+    def of(cls, name: str, message: Message, *, is_done: bool) -> HardeningStep:
+        """Build one whose message may name actions."""
+        return cls(name, is_done, HTTP.render(message), keep_data(message))

@@ -20,6 +20,10 @@ class Trouble(msgspec.Struct, frozen=True):
     """Address of the member that has reported it; empty for this node."""
     detailed_text: str = ""
     """The text with input of clients. The console and the commands show it if the node has no logins at all."""
+    arguments: tuple[tuple[str, str], ...] = ()
+    """The names and values of the variable parts of the text, for translations. They are as public as the text."""
+    detailed_arguments: tuple[tuple[str, str], ...] = ()
+    """The same for the detailed text."""
     text_parts: Parts = ()
     """The text with its actions as data; empty if it names none."""
 

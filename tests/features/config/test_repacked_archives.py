@@ -87,7 +87,7 @@ def test_unicode_path_and_escapes_of_info_zip_are_read():
 
 def test_names_without_metadata_are_never_guessed():
     found = archive.unpack(pack({"G/订单.yaml": "a: 1", "G/目录.yaml": "a: 1"}, "gbk", system=0))
-    assert (found.configs, ["--names-encoding gbk" in each.why for each in found.refused]) == ([], [True, True])
+    assert (found.configs, ["encoding of its name" in each.why for each in found.refused]) == ([], [True, True])
     assert len(archive.unpack(pack({"G/表": "a: 1", "G/表示": "a: 1"}, "cp932", system=0)).refused) == 2
     found = archive.unpack(pack({"G/für.yaml": "a: 1"}, "cp850"))
     assert (found.configs, "encoding of its name is unknown" in found.refused[0].why) == ([], True)

@@ -1,5 +1,6 @@
 /** Shows what the node says after a write. No view needs to know of it. */
 
+import { isDiagnostic, say } from "../../api/diagnostics";
 import { checked, fields, isText, listOf, mapOf, optional } from "../../api/shapes";
 import { isMeeting } from "../../api/writes";
 import { toast } from "../../components/dialog";
@@ -10,7 +11,7 @@ import { isHarmless, Meetings } from "./meetings";
 import { t } from "./texts";
 
 const isCoded = fields({ code: isText, text: isText, key: isText, arguments: mapOf(isText) });
-const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)), codedWarnings: optional(listOf(isCoded)) });
+const isReceipt = fields({ meetings: optional(listOf(isMeeting)), warnings: optional(listOf(isText)), codedWarnings: optional(listOf(isCoded)), diagnostics: optional(listOf(isDiagnostic)) });
 
 /** Return the warnings that do not repeat a meeting. */
 export function otherWarnings(warnings: readonly string[], meetings: readonly { text: string }[]): string[] {
@@ -20,7 +21,10 @@ export function otherWarnings(warnings: readonly string[], meetings: readonly { 
 export function showReceipt(receipt: unknown): void {
   const found = checked(isReceipt, receipt);
   const meetings = found.meetings ?? [];
-  const coded = new Map(found.codedWarnings?.map((each) => [each.text, describeWarning(each)]));
+  const coded = new Map([
+    ...(found.diagnostics ?? []).map((each, index) => [found.warnings?.[index], say(each)] as const),
+    ...(found.codedWarnings ?? []).filter((each) => each.key).map((each) => [each.text, describeWarning(each)] as const),
+  ]);
   const warnings = otherWarnings(found.warnings ?? [], meetings).map((text) => coded.get(text) ?? text);
   const details = (
     <>

@@ -131,7 +131,7 @@ def compare(
 @_writing
 def publish(out: Printer, client: BlockingClient, kind: Kind, path: Path, terms: Terms, **version: Any) -> None:
     """Add a version from a file, a folder or a zip archive, and put it online."""
-    confirm_namespace(out, client, terms["force"] is True)
+    confirm_namespace(out, client, terms["force"])
     sent = settle(out, client, client.ai.publish(kind, path, **version, **terms))
     files, skipped, status = sent.files, sent.skipped, version["status"].replace("draft", "the draft")
     out.result(

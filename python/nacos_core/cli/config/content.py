@@ -14,6 +14,7 @@ from nacos_core.cli.shared.commands import argument, combine, option
 from nacos_core.cli.shared.remote import Handler
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.administration.files import decode_text, read_bytes
+from nacos_core.common.wording import action
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.formats.spaces import add_hint
@@ -44,7 +45,9 @@ def take_content(out: Printer, data_id: str, options: dict[str, Any], terms: Ter
     if file is not None and content is not None:
         raise SettingsError("the content is given twice: use either CONTENT or --file")
     if file is not None and file.is_dir():
-        raise SettingsError(f"{file} is a folder: `nacos-core config apply DIR` publishes the files in DIR/configs/")
+        raise SettingsError(
+            t"{file} is a folder: {action('config apply', rest='DIR')} publishes the files in DIR/configs/"
+        )
     if file is not None:
         content = decode_text(read_bytes(file), str(file))
     elif content in (None, "-"):

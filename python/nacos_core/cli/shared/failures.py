@@ -7,7 +7,6 @@ from nacos_core.cli.shared.credentials import ADMIN_VARIABLE
 from nacos_core.cli.shared.exit_codes import DONE, INTERRUPTED, REFUSED, UNKNOWN, UNREACHABLE, USAGE, Finished
 from nacos_core.cli.shared.printer import Printer
 from nacos_core.client.errors import AccessDenied, NotSupported, Objected, ServerRefused, Unreachable
-from nacos_core.client.spelling import as_command
 from nacos_core.common.names import namespace_of
 from nacos_core.common.objections import list_lines, name_confirmation
 from nacos_core.common.wording import Message, action
@@ -19,7 +18,7 @@ def run_reporting_errors(
 ) -> int:
     """Run a command, and return its exit code. Its options may explain why a server has refused a name."""
     try:
-        with as_command(), out.noting_warnings():
+        with out.noting_warnings():
             return work() or DONE
     except Finished as finished:
         return finished.code

@@ -68,7 +68,7 @@ def _note_objections(out: Printer, objections: Sequence[Objection]) -> None:
         out.note(line)
 
 
-def settle_objections(out: Printer, objections: Sequence[Objection], force: Force = False) -> None:
+def settle_objections(out: Printer, objections: Sequence[Objection], force: Force) -> None:
     """Confirm the objections that only a command can find, as ``force`` says or by a question. Raise ``Objected``."""
     codes = () if isinstance(force, bool) or callable(force) else force
     needed = {each.code for each in objections}

@@ -83,7 +83,10 @@ class Access:
 
     async def hardening(self) -> list[HardeningStep]:
         """Return the steps to harden a site, as ``doctor --security`` shows them."""
-        return await self._remote.get(f"{_PATH}/hardening", list[HardeningStep])
+        steps = await self._remote.get(f"{_PATH}/hardening", list[HardeningStep])
+        for each in steps:
+            each.text = self._remote.reader.render(each.text_parts or each.text)
+        return steps
 
 
 class BlockingAccess(FoundPart[Access]):

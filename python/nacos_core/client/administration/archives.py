@@ -72,6 +72,7 @@ async def load(
     if names_encoding:
         content = _convert_names(file, content, names_encoding)
     unpacked = _unpack(content)
+    warn(*filter(None, [unpacked.remedy]))
     has_templates = any(each.values.lower() not in ("", "false") for each in unpacked.configs)
     if has_templates and not await has_values(remote.admin):
         raise NotSupported(t"{file} has templates, but {NO_VALUES}. Export it with {Parameter('finished', True)}")
@@ -128,7 +129,8 @@ async def _object_for_nacos(remote: Remote, unpacked: Archive, policy: str) -> N
     if may_stop:
         stored = {(each.group, each.data_id) async for each, _ in remote.configs.search()}
         if first := next((each for each in unpacked.configs if (each.group, each.data_id) in stored), None):
-            text = f"{first.group}/{first.data_id} exists already, so Nacos would stop the import there, and that cannot be undone"
+            text = f"{first.group}/{first.data_id} exists already, so Nacos would stop the import there"
+            text += ", and that cannot be undone"
             found.append(Objection("not-atomic", text, "choose the policy skip or overwrite"))
     await remote.settle(found)
 

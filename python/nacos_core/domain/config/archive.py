@@ -28,6 +28,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.common.text_files import NotText, decode
+from nacos_core.common.wording import Message, Parameter
 from nacos_core.domain.config import archive_names, metadata_yaml, rules
 from nacos_core.domain.config.attributes import Attributes, by_api_name, by_field
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
@@ -60,10 +61,7 @@ _FILE_SIGNATURE = b"PK\x01\x02"
 _UNREADABLE = (zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError, ValueError, RuntimeError, OverflowError)
 """Errors that ``zipfile`` raises for damaged archives."""
 _FIRST_YEAR_OF_ZIP = 1980
-_UNKNOWN_ENCODING = (
-    "the encoding of its name is unknown: pack it with UTF-8 names, or give the encoding to `nacos-core config import` "
-    "or `migrate`, as in --names-encoding gbk"
-)
+_UNKNOWN_ENCODING = "the encoding of its name is unknown: pack it with UTF-8 names, or name their encoding"
 _ABSENT = f"{METADATA_V2} lists it, but the archive has no such file: add the file, or remove its item"
 _UTF8_BYTES_MAX = 4
 """Maximum length of one character. The rules for contents limit the number of characters."""
@@ -106,6 +104,14 @@ class Archive(msgspec.Struct):
     """Notes about files with a byte-order mark, by group and data id."""
     absent: list[Refused] = msgspec.field(default_factory=list)
     """Listed configurations without a usable file. As in Nacos, they are also unrecognized, and stop no import."""
+
+    @property
+    def remedy(self) -> Message:
+        """How the caller of an import or a migration gets the files whose names cannot be read; empty without any."""
+        if all(each.why is not _UNKNOWN_ENCODING for each in self.refused):
+            return ""
+        example = Parameter("names_encoding", "gbk")
+        return t"the archive does not state the encoding of its names: give it, as in {example}"
 
 
 class _Sink:

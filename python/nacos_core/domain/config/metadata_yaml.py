@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core import limits
 from nacos_core.formats import spaces
+from nacos_core.formats.parse_errors import Malformed
 
 if TYPE_CHECKING:
     import yaml
@@ -20,7 +21,7 @@ ARCHIVE_FIELDS_COUNT_MAX: Final = 64
 """Fields that the metadata of an archive may have per configuration."""
 
 
-class MetadataIllegal(ValueError):
+class MetadataIllegal(Malformed):
     """The text is not a valid list of metadata. The message names the line."""
 
 
@@ -75,10 +76,9 @@ def read(text: str, items_count_max: int = limits.ARCHIVE_ENTRIES_COUNT_MAX) -> 
         joined = _surrogates.sub(_join_surrogates, text) if "Unicode character escape" in str(error.problem) else text
         if joined != text:
             return read(joined, items_count_max)
-        mark = error.problem_mark
-        problem = f"line {mark.line + 1 if mark else 1}: {error.problem}"
-        raise MetadataIllegal(spaces.add_hint(problem, text)) from None
-    except MetadataIllegal as error:
+        number = error.problem_mark.line + 1 if error.problem_mark else 1
+        raise MetadataIllegal(spaces.add_hint(Malformed(f"line {number}: {error.problem}", number), text)) from None
+    except (MetadataIllegal, spaces.OddSpace) as error:
         raise MetadataIllegal(spaces.add_hint(error, text)) from None
     except yaml.YAMLError as error:
         raise MetadataIllegal(" ".join(str(error).split())) from None
@@ -139,7 +139,8 @@ def _check_spaces(event: yaml.Event, *, is_key: bool) -> yaml.Event:
     """Return the event, unless a no-break space changes its meaning."""
     is_plain = not getattr(event, "style", '"')
     if is_plain and spaces.changes_plain_text(getattr(event, "value", ""), is_key=is_key):
-        raise MetadataIllegal(f"line {event.start_mark.line + 1 if event.start_mark else 1}: {spaces.PROBLEM}")
+        number = event.start_mark.line + 1 if event.start_mark else 1
+        raise spaces.OddSpace(f"line {number}: {spaces.PROBLEM}", number)
     return event
 
 
@@ -174,4 +175,4 @@ class _Scalars:
 
 def _unexpected(event: yaml.Event, expected: str) -> MetadataIllegal:
     line = event.start_mark.line + 1 if event.start_mark else 1
-    return MetadataIllegal(f"line {line}: {expected} expected")
+    return MetadataIllegal(f"line {line}: {expected} expected", line)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.wording import action
 from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.overlaps import format_utc
 from nacos_core.features.accounts.state import Accounts
@@ -49,17 +50,14 @@ def list_steps(taken: Mapping[str, list[str]], missing: Sequence[str], accounts:
         else:
             steps.append(HardeningStep(name, True, "no member lacks it"))
     is_disabled = ADMINISTRATOR in accounts.disabled
-    remedy = f"give each administrator a user, then run `nacos-core user disable {ADMINISTRATOR}`"
-    steps.append(HardeningStep("administrator", is_disabled, f"{ADMINISTRATOR} is disabled" if is_disabled else remedy))
+    remedy = t"give each administrator a user, then run {action('user disable', ADMINISTRATOR)}"
+    text = f"{ADMINISTRATOR} is disabled" if is_disabled else remedy
+    steps.append(HardeningStep.of("administrator", text, is_done=is_disabled))
     writers = {each.role for each in accounts.permissions() if "w" in each.action}
     unlimited = ", ".join(sorted(writers - accounts.role_networks().keys()))
-    remedy = f"these roles write from any address, until `nacos-core role limit`: {unlimited}"
-    return [
-        *steps,
-        HardeningStep(
-            "networks", not unlimited, remedy if unlimited else "no role but ROLE_ADMIN writes from any address"
-        ),
-    ]
+    remedy = t"these roles write from any address, until {action('role limit')}: {unlimited}"
+    text = remedy if unlimited else "no role but ROLE_ADMIN writes from any address"
+    return [*steps, HardeningStep.of("networks", text, is_done=not unlimited)]
 
 
 def check_changes(overlaps: Sequence[Overlap], behind: Sequence[str], missing: Sequence[str]) -> HardeningStep:

@@ -105,14 +105,20 @@ class RefusalWatch:
     def list_troubles(self) -> list[Trouble]:
         """Return a trouble for each reason. A reason may quote input, so the text for strangers has a fixed one."""
         text = "an application is refused again and again ({}): `nacos-core access report` names it"
-        return [
-            Trouble(
-                "application_refused",
-                text.format(each if each is _LOCKED_OUT else "a name, an instance or a content is not accepted"),
-                detailed_text=text.format(to_line(each.rstrip("."))),
+        troubles = []
+        for each in self._reasons:
+            public = each if each is _LOCKED_OUT else "a name, an instance or a content is not accepted"
+            detailed = to_line(each.rstrip("."))
+            troubles.append(
+                Trouble(
+                    "application_refused",
+                    text.format(public),
+                    detailed_text=text.format(detailed),
+                    arguments=(("reason", public),),
+                    detailed_arguments=(("reason", detailed),),
+                )
             )
-            for each in self._reasons
-        ]
+        return troubles
 
     async def run(self) -> None:
         """Look once a second, until cancelled."""

@@ -16,7 +16,7 @@ def hide_usage(may_read: Callable[[Key], bool], namespace: str, error: NacosCore
     if isinstance(error, StoredSchemaRefused) and not may_read(error.key):
         name = "/".join(error.key[1:])
         text = f"the content of {name} does not pass the check against its schema: {NO_DETAILS}"
-        return ConfigRefused(refusal("against-schema", text, name=error.key[2]))
+        return ConfigRefused(refusal("against-schema", text, name=error.key[2], why=NO_DETAILS))
     if not isinstance(error, OverQuota) or error.level is QuotaLevel.SIZE:
         return error
     if may_read(("*" if error.level is QuotaLevel.CLUSTER else namespace, "*", "*")):

@@ -89,7 +89,7 @@ class Filler:
             remedy = t"create it with {action('value set', name, namespace=namespace)}"
         else:
             remedy = t"{namespace} must have it and share it with {key[0]}"
-        why = t"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
+        why = t"{_name(key)} refers to a missing value ({names}): {remedy}"
         return CommandRefused(refusal("missing-value", why, name=key[2], namespace=namespace, value=name))
 
 
@@ -113,5 +113,10 @@ def has_references(key: Key, content: bytes, type: str) -> bool:
         return True
 
 
+def _name(key: Key) -> str:
+    """A preview has no group, because it is not stored."""
+    return "/".join(key) if key[1] else "the template"
+
+
 def _refuse(key: Key, why: str) -> CommandRefused:
-    return CommandRefused(f"the values of {'/'.join(key)} cannot be filled in: {why}")
+    return CommandRefused(f"the values of {_name(key)} cannot be filled in: {why}")

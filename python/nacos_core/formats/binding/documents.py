@@ -36,7 +36,7 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
     try:
         if format == "properties":
             if (at := next(spaces.find_in_properties(text), None)) is not None:
-                raise Malformed.within(text, at, spaces.PROBLEM)
+                raise spaces.refuse(text, at)
             return _collect(map(_list_properties, read_entries(text)), budget)
         if format == ENV_TYPE:
             return _collect([_list_variables(text, names or VariableNames(dict, FREE, "", {}), budget)], budget)
@@ -51,7 +51,9 @@ def parse(text: str, format: str, budget: Budget, names: VariableNames | None = 
     except Unbindable:
         raise
     except Malformed as error:
-        raise Unbindable(f"it is not valid {format.upper()}: {spaces.add_hint(str(error), text)}") from None
+        message = f"it is not valid {format.upper()}: {spaces.add_hint(error, text)}"
+        has_odd_space = isinstance(error, spaces.OddSpace) or bool(spaces.find_cause(error, text))
+        raise Unbindable(message, error, has_odd_space=has_odd_space) from None
     except ValueError, OverflowError, RecursionError:
         raise Unbindable(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
 

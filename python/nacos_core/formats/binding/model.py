@@ -5,6 +5,7 @@ from itertools import islice
 from typing import Final, Literal, NamedTuple
 
 from nacos_core.common.suggestions import most_similar
+from nacos_core.formats.parse_errors import Malformed
 
 STEPS_COUNT_MAX: Final = 100
 """The levels of the name of one property."""
@@ -18,6 +19,13 @@ type Matching = Literal["exact", "any case", "any spelling"]
 
 class Unbindable(ValueError):
     """A content cannot be read as settings. The message names places, and quotes no value."""
+
+    def __init__(self, message: str, fault: Malformed | None = None, *, has_odd_space: bool = False) -> None:
+        super().__init__(message)
+        self.fault = fault
+        """The error of the parser, if the content does not parse."""
+        self.has_odd_space = has_odd_space
+        """A no-break or wide space may be the cause."""
 
 
 class Scalar(NamedTuple):

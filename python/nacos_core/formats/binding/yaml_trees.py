@@ -31,7 +31,7 @@ def read(text: str, budget: Budget) -> list[object]:
     nodes = read_yaml(text, Tolerance.OTHER_PARSERS, budget.spend)
     budget.spend(3 * sum(map(reader.count, nodes)))
     if found := list(spaces.find_in_yaml(text, nodes)):
-        raise Malformed.within(text, min(found), spaces.PROBLEM)
+        raise spaces.refuse(text, min(found))
     roots = map(reader.read, nodes)
     return [each for each in roots if not (isinstance(each, Scalar) and each.plain is None)]
 

@@ -274,7 +274,7 @@ class Outline[P: Part](ABC):
         try:
             source = type(self)(text, self._replace_references)
         except Malformed as error:  # its place is in a text that the user never sees
-            raise Uncertain(f"the key cannot be written: {str(error).partition(', at line')[0]}") from None
+            raise Uncertain(f"the key cannot be written: {error.problem}") from None
         (setting,) = source.settings.values()
         setting.scope = scope
         return source, setting

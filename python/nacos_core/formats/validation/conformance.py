@@ -22,7 +22,6 @@ from nacos_core.formats.binding.notes import Note
 from nacos_core.formats.binding.placeholders import Placeholders, has_placeholder
 from nacos_core.formats.binding.profiles import Profiles, is_directive
 from nacos_core.formats.binding.schema_shapes import SchemaShapes
-from nacos_core.formats.parse_errors import Malformed
 
 if TYPE_CHECKING:
     from jsonschema_rs import ValidationError, Validator
@@ -70,8 +69,8 @@ class Conformance:
                 return None
             return self._check_bound(parsed, keeps_types=type != "yaml")
         except Unbindable as error:
-            if found is not None and spaces.PROBLEM in str(error):
-                raise Malformed(str(error).partition(": ")[2]) from None
+            if found is not None and isinstance(error.fault, spaces.OddSpace):
+                raise error.fault from None
             return found
 
     def _check_bound(self, parsed: list[documents.Document], *, keeps_types: bool) -> Violation | None:

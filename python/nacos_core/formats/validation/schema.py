@@ -119,7 +119,8 @@ class StoredSchemaRefused(ConfigRefused):
 
 def build_refusal(subject: Subject, verdict: ValidationResult, why: str) -> ConfigRefused:
     """Build the error for a failed check."""
-    text = refusal(_REASONS.get(verdict, "not-checked"), _describe_failure(subject, verdict, why), name=subject.data_id)
+    code = _REASONS.get(verdict, "not-checked")
+    text = refusal(code, _describe_failure(subject, verdict, why), name=subject.data_id, why=why)
     if subject.schema and not subject.sets_schema and verdict not in (ValidationResult.TYPE, ValidationResult.EVADED):
         return StoredSchemaRefused(text, (subject.namespace, subject.group, subject.data_id))
     return ConfigRefused(text)

@@ -300,7 +300,9 @@ def _relay(facts: Facts) -> Iterator[Trouble]:
         for each in peer.report.troubles:
             if all(each.text != own.text for own in facts.reported):
                 detailed = each.detailed_text and f"at {peer.address}, {each.detailed_text}"
-                relayed = Trouble(each.kind, "", each.members, origin=peer.address, detailed_text=detailed)
+                relayed = msgspec.structs.replace(
+                    each, stops_serving=False, origin=peer.address, detailed_text=detailed
+                )
                 yield relayed.reword(t"at {peer.address}, {each}")
 
 

@@ -64,4 +64,4 @@ def test_request_is_not_renewed_across_an_extraction(admin, team):
         done(admin.publish(content))
     id = id_of(roll_back(team.ann, events(admin)[0], **OPEN))
     extract(admin)
-    assert "--no-values --request change-" in refusal(team.ann.ask("PUT", REQUEST, id=id, renew="true"))
+    assert "--no-values and --request change-" in refusal(team.ann.ask("PUT", REQUEST, id=id, renew="true"))

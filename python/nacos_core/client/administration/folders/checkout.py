@@ -9,7 +9,7 @@ from typing import Final
 from nacos_core.client.administration.git_ignore import Ignored, shorten
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
-from nacos_core.common.wording import Parameter
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.config_folders.folder import SeedFolder, is_file_name, is_notes, is_stray, locate_common, locate_configs
 from nacos_core.domain.config.archive import METADATA_V2
 from nacos_core.errors import SettingsError
@@ -17,6 +17,8 @@ from nacos_core.system.platforms import PLATFORM
 
 _GIT_SECONDS: Final = 60
 _KEEP: Final = ".gitkeep"
+
+_REMOVE: Final = action("config remove")
 
 
 def check_root(root: Path) -> None:
@@ -50,17 +52,17 @@ def check_no_links(base: Path, root: Path) -> None:
             raise SettingsError(f"{path} leads to {target}, and an export writes through no links: use another folder")
 
 
-def find_kept(folder: SeedFolder, absent: list[Key]) -> dict[Key, str]:
+def find_kept(folder: SeedFolder, absent: list[Key]) -> dict[Key, Message]:
     """Return the configurations without a file that ``--prune`` must keep, each with the reason."""
-    ignored, kept = Ignored(folder.path), {}
+    ignored, kept = Ignored(folder.path), dict[Key, Message]()
     for key in absent:
         places = _list_places(folder, key)
         if source := next(filter(None, map(ignored.find_source, places)), None):
-            kept[key] = f"{shorten(source, Path())} ignores its file. To remove it, use `config remove`"
+            kept[key] = t"{shorten(source, Path())} ignores its file. To remove it, use {_REMOVE}"
         elif key in folder.items:
             kept[key] = f"{folder.bases[key] / METADATA_V2} lists it. To remove it, delete its item as well"
         elif not places:  # Git may have the file, and have failed to check it out
-            kept[key] = "Windows cannot have a file with its name. To remove it, use `config remove`"
+            kept[key] = t"Windows cannot have a file with its name. To remove it, use {_REMOVE}"
     return kept
 
 
@@ -74,7 +76,7 @@ def _list_places(folder: SeedFolder, key: Key) -> list[Path]:
     return [base / name for base in bases for name in names if name.parts]
 
 
-def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
+def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[Message]:
     """Yield the reasons to believe that the folder lacks these configurations only by accident."""
     filled = {key[0] for key in folder.seeds.configs}
     for namespace in sorted({key[0] for key in removed}):
@@ -91,7 +93,7 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
             if os.path.isfile(path):
                 is_read = is_file_name(key[1]) and is_file_name(key[2]) and not (is_notes(key[2]) or is_stray(key[2]))
                 why = "its name differs only in case" if is_read else "files with such names are ignored"
-                yield f"{'/'.join(key)} has the file {path}, but {why}. To remove it, use `config remove`"
+                yield t"{'/'.join(key)} has the file {path}, but {why}. To remove it, use {_REMOVE}"
             elif path in left_out:
                 yield f"{path} is in Git, but a sparse checkout has left it out"
 

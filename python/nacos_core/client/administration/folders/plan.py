@@ -21,10 +21,10 @@ from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.client.any_server.server import AnyServer, run_all
 from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused
-from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
+from nacos_core.common.wording import Message, Parameter, action
 from nacos_core.config_folders.folder import SeedFolder, locate_configs
 from nacos_core.domain.ai import rules
 from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
@@ -133,7 +133,7 @@ class Plan:
     """New configurations that are as an export has written them. Their faults are those of a stored version."""
     blank: dict[Key, bool] = field(default_factory=dict)
     """Configurations whose files are blank, and whether the server has them."""
-    kept: dict[Key, str] = field(default_factory=dict)
+    kept: dict[Key, Message] = field(default_factory=dict)
     """Configurations that only the server has, and why they are not pruned."""
     other_line_ends_count: int = 0
     """Number of files whose line ends are not those of their configurations."""
@@ -380,8 +380,8 @@ async def _add_values(
         return
     plan.values = values = await config_values.compare_values(server.admin, folder, namespaces, prunes=prunes)
     if group:  # a value can fill in configurations of all groups
-        limit = option("--group", "the argument group")
-        values.warnings += [f"the value {each.name} differs, but {limit} changes no values" for each in values.steps]
+        limit = Parameter("group")
+        values.warnings += [t"the value {each.name} differs, but {limit} changes no values" for each in values.steps]
         values.steps, values.missing_secrets, values.unchanged = [], [], {}
     unchanged = {key: each.config for key, each in plan.unchanged.items()}
     await config_values.fill_in(server.admin, values, folder, changed, unchanged)
@@ -524,14 +524,15 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
     return (f"{path} {text}" for path, text in warnings.items())
 
 
-def find_losses(plan: Plan, folder: SeedFolder) -> Iterator[str]:
+def find_losses(plan: Plan, folder: SeedFolder) -> Iterator[Message]:
     """Yield an error for each change that would destroy a secret, an encryption or a template."""
     for key, old, new, _ in plan.steps:
         if new is None:
             continue
         if new.values and "values" not in folder.items.get(key, {}) and not find_reference(new.content):
-            remedy = "`config export --folder` updates the file, and `values: false` in its item replaces the template"
-            yield f"{'/'.join(key)} is a template on the server, but its file has no references: {remedy}"
+            export = action("config export", folder=str(folder.path))
+            remedy = t"{export} updates the file, and `values: false` in its item replaces the template"
+            yield t"{'/'.join(key)} is a template on the server, but its file has no references: {remedy}"
         if old is None:
             continue
         if key[2].startswith("cipher-") and old.config.encrypted_data_key and not new.encrypted_data_key:

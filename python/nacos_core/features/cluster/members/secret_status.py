@@ -4,6 +4,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.wording import Message, action
 from nacos_core.consensus.membership.answers import Asker
 from nacos_core.consensus.membership.topics import json_topic, json_topic_without_question
 from nacos_core.results.access import HardeningStep
@@ -30,9 +31,10 @@ def judge_overlap(found: ClusterSecrets) -> HardeningStep:
     """Return the line of ``doctor --security``."""
     if accepting := ", ".join(each.address for each in found.members if each.old_secret):
         first = f"start {', '.join(found.lacking)} with the new one, then " if found.lacking else ""
-        text = f"the old secret is still accepted by {accepting}: {first}run `nacos-core cluster secret retire`"
+        retire = action("cluster secret retire")
+        text: Message = t"the old secret is still accepted by {accepting}: {first}run {retire}"
     elif found.lacking:
         text = f"unknown: no answer from {', '.join(found.lacking)}"
     else:
         text = ""
-    return HardeningStep("cluster-secret", not text, text or "no member accepts an old one")
+    return HardeningStep.of("cluster-secret", text or "no member accepts an old one", is_done=not text)

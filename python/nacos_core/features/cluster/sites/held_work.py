@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.wording import action
+from nacos_core.common.wording import Action, Parameter, action
 from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.changes.store.state import ChangeStore
@@ -11,6 +11,7 @@ from nacos_core.system.troubles import Trouble
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
+_OPEN_CHANGES: Final = Action("changes", parameters=(Parameter("open_only", True, "--open"),))
 _NAMED_COUNT_MAX: Final = 10
 
 
@@ -37,7 +38,7 @@ def report_held(state: StateMachine) -> list[Trouble]:
     more = f" and {len(held) - _NAMED_COUNT_MAX} more" if len(held) > _NAMED_COUNT_MAX else ""
     text = (
         t"a forced promotion holds work that may have been cancelled at the former primary "
-        t"({', '.join(held[:_NAMED_COUNT_MAX])}{more}): see {action('changes', open=True)}, withdraw or undo the "
+        t"({', '.join(held[:_NAMED_COUNT_MAX])}{more}): see {_OPEN_CHANGES}, withdraw or undo the "
         t"unwanted changes, and run {action('cluster resume')}"
     )
     return [Trouble.of("work_held", text)]

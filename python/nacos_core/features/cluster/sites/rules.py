@@ -109,9 +109,9 @@ def _check_electorate(configuration: Configuration, site: str, fit_ids: list[str
     if not _is_majority(fit_ids, node_ids):
         missing = sorted(configuration.require(each).address for each in node_ids if each not in fit_ids)
         raise MembershipRefused(
-            f"only {len(node_ids) - len(missing)} of the {len(node_ids)} members of the site {site} answer and are "
-            f"intact, which is no majority: start or repair {', '.join(missing)}. If they run, send the command to one "
-            "of them; if they are lost, use `nacos-core cluster recover`"
+            t"only {len(node_ids) - len(missing)} of the {len(node_ids)} members of the site {site} answer and are "
+            t"intact, which is no majority: start or repair {', '.join(missing)}. If they run, send the command to one "
+            t"of them; if they are lost, use {action('cluster recover')}"
         )
 
 

@@ -48,8 +48,12 @@ class FileService:
 
 
 def _describe(report: FileReport) -> Trouble:
-    text, detailed = (
-        f"`nacos-core sync` {_CAUSES[report.problem]} a file ({file}): the log of that process says why"
-        for file in ("the log of this member names it", f"{report.name} at {report.ip}")
+    public, named = "the log of this member names it", f"{report.name} at {report.ip}"
+    text = f"`nacos-core sync` {_CAUSES[report.problem]} a file ({{}}): the log of that process says why"
+    return Trouble(
+        "file_stuck",
+        text.format(public),
+        detailed_text=text.format(named),
+        arguments=(("reason", public),),
+        detailed_arguments=(("reason", named),),
     )
-    return Trouble("file_stuck", text, detailed_text=detailed)

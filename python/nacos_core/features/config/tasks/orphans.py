@@ -4,6 +4,7 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
+from nacos_core.common.wording import action
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.changes.store.state import ChangeStore
@@ -54,8 +55,8 @@ class OrphanRemover:
             nonlocal waiting_count, result
             release = f"the gray release {ending.name} of the removed {'/'.join(ending.key)}"
             if isinstance(outcome, NacosCoreError):
-                remedy = "stop it with `nacos-core config gray stop`"
-                result = OutcomeUnknown(f"the change was made, but {release} may still run ({outcome}): {remedy}")
+                remedy = t"stop it with {action('config gray stop')}"
+                result = OutcomeUnknown(t"the change was made, but {release} may still run ({outcome}): {remedy}")
                 _logger.warning("%s", result)
             else:
                 _logger.info("ended %s", release)

@@ -48,8 +48,9 @@ class ListSizes:
 def describe_list(key: Key | None, *, fits: bool) -> Trouble:
     """Return the trouble of a large list, with or without the name of its service."""
     name = "a service (`nacos-core status` names it)" if key is None else "{1}@@{2} in namespace {0}".format(*key)
+    names = () if key is None else (("name", "{1}@@{2}".format(*key)), ("namespace", key[0]))
     if fits:
         text = f"has over {LARGE_PERCENT} % of the size that gRPC clients accept"
-        return Trouble("list_large", f"the instance list of {name} {text}: {_REMEDY}")
+        return Trouble("list_large", f"the instance list of {name} {text}: {_REMEDY}", arguments=names)
     text = "is larger than gRPC clients accept, so its subscribers keep an old list or have none"
-    return Trouble("list_too_large", f"the instance list of {name} {text}: {_REMEDY}")
+    return Trouble("list_too_large", f"the instance list of {name} {text}: {_REMEDY}", arguments=names)

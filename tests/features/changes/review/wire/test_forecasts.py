@@ -184,12 +184,12 @@ def test_second_registration_has_an_objection(team: Team) -> None:
 
 
 def test_refusals_of_forms_have_codes(team: Team) -> None:
-    def find_reason(user: User, path: str, **fields: object) -> str:
+    def find_reason(user: User, path: str, **fields: object) -> tuple[str, str | None]:
         headers = {"accessToken": user.token, "Nacos-Error": "1"}
         answer = call_http(user.port, "POST", path.replace("/v3/", "/v3/console/forecast/"), fields, headers=headers)
-        return answer.headers["nacos-reason"]
+        return answer.json["diagnostic"]["code"], answer.json["diagnostic"]["arguments"].get("name")
 
-    assert find_reason(team.ann, "/nacos/v3/auth/user", username="x") == "code=for-administrator"
-    assert find_reason(team.add("eve", prod="r"), CONFIG, **KEY, content=NEW) == "code=no-right"
+    assert find_reason(team.ann, "/nacos/v3/auth/user", username="x") == ("for-administrator", None)
+    assert find_reason(team.add("eve", prod="r"), CONFIG, **KEY, content=NEW) == ("no-right", None)
     checked = {"dataId": "a.json", "groupName": "G", "type": "json", "schema": '{"type":"array"}', "content": "{}"}
-    assert find_reason(team.admin, CONFIG, **checked) == "code=against-schema&name=a.json"
+    assert find_reason(team.admin, CONFIG, **checked) == ("against-schema", "a.json")

@@ -87,7 +87,7 @@ class Undoing:
         if isinstance(found.obstacle, Denied):
             raise Obstacle("denied", self._change, str(found.obstacle).removeprefix(REFUSED).strip())
         if found.obstacle is not None:
-            raise Obstacle("refused", self._change, str(found.obstacle))
+            raise Obstacle("refused", self._change, found.obstacle)
         return found.objections
 
     async def _find_options(self, command: Command) -> WriteOptions:

@@ -36,6 +36,8 @@ class ShownTrouble(msgspec.Struct, rename="camel"):
     """Addresses of the members that the text names."""
     origin: str
     """Address of the member that has reported it; empty for the node that answers."""
+    arguments: dict[str, str] = {}
+    """The variable parts of the text, for translations."""
     text_parts: Parts = ()
     """The text with its actions as data; empty if it names none."""
 
@@ -61,7 +63,14 @@ def list_troubles(call: Call) -> list[ShownTrouble]:
     """Return the troubles of this node and its cluster, the worst first."""
     troubles = _list_public(call.context) if call.context.settings.auth else call.context.standing.troubles()
     return [
-        ShownTrouble(each.kind, each.detailed_text or each.text, list(each.members), each.origin, each.text_parts)
+        ShownTrouble(
+            each.kind,
+            each.detailed_text or each.text,
+            list(each.members),
+            each.origin,
+            dict(each.detailed_arguments or each.arguments),
+            each.text_parts,
+        )
         for each in troubles
     ]
 
@@ -81,7 +90,8 @@ def trouble_metrics(context: Context) -> Iterator[Family]:
 
 
 def _list_public(context: Context) -> list[Trouble]:
-    return list(dict.fromkeys(msgspec.structs.replace(each, detailed_text="") for each in context.standing.troubles()))
+    troubles = context.standing.troubles()
+    return list(dict.fromkeys(msgspec.structs.replace(it, detailed_text="", detailed_arguments=()) for it in troubles))
 
 
 def _reply(status: int, health: Health) -> Reply:
