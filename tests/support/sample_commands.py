@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+import msgspec
 from msgspec.structs import replace
 
 from nacos_core import _core
@@ -19,6 +20,7 @@ from nacos_core.features.changes.review.commands.authoring import (
     SaveResourceRequest,
     ScheduleRequest,
 )
+from nacos_core.features.changes.review.commands.checked import Checked
 from nacos_core.features.changes.review.commands.decisions import (
     ApproveRequest,
     ForgetRequests,
@@ -37,6 +39,7 @@ from nacos_core.features.changes.review.commands.protections import (
     Unprotect,
     UnprotectAndAnnounce,
 )
+from nacos_core.features.changes.review.revisions import Revisions
 from nacos_core.features.changes.review.state import Keyed, Reviews
 from nacos_core.features.changes.rollouts import commands as rollouts
 from nacos_core.features.changes.rollouts.evidence import Evidence
@@ -153,6 +156,7 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield UndoChange([ConfigChange(publish("undone"), "")], change_id="bulk-1")
     yield PartOf(publish("imported"), "action-1", "import", "ann")
     yield Guarded(edit := publish("edited"), (edit.key,), ())
+    yield Checked(msgspec.Raw(encode(publish("checked"))), Revisions(""))
     yield ForgetPast([configs.last_event_id, configs.last_event_id - 1])
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield SetQuotaDefaults(True, 1000, 100, 1000)

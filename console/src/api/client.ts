@@ -210,6 +210,12 @@ export async function transmit(method: string, path: string, init: RequestInit):
   return read(await send(method, path, init));
 }
 
+/** Return whether the cluster applies a write with a request id only once. It does not until its upgrade is finished. */
+export async function appliesOnce(): Promise<boolean> {
+  const asked = send("GET", "/nacos/v3/console/health/liveness", { headers: { "Nacos-Request-Id": "true" } });
+  return asked.then((response) => response.headers.has("Nacos-Request-Id")).catch(() => false);
+}
+
 /** Let the browser save the answer to a read as a file. */
 export async function download(path: PathsWith<"get">, query: object, name: string): Promise<void> {
   const response = await send("GET", `${path}?${encode(query)}`);

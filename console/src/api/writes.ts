@@ -1,6 +1,6 @@
 /** A write is a value. `WriteDialog` shows the node's forecast of it, and then sends that same value. */
 
-import { ApiError, type Data, encode, type Form, type Json, type PathsWith, type Query, transmit } from "./client";
+import { ApiError, appliesOnce, type Data, encode, type Form, type Json, type PathsWith, type Query, transmit } from "./client";
 import { isDiagnostic } from "./diagnostics";
 import { checked, fields, isFlag, isText, listOf, oneOf } from "./shapes";
 import { t } from "./texts";
@@ -63,11 +63,24 @@ export async function foresee(of: Write, terms: Terms) {
 /** Make a write, unless anything differs from this forecast of it. It confirms exactly the objections of that. */
 export async function perform<Result>(of: Write<Result>, terms: Terms, { seen, objections }: Picture): Promise<Result> {
   const codes = [...new Set(objections.map((each) => each.code))].join();
-  try {
-    return (await request(of, terms, { ...(seen && { "Nacos-Seen": seen }), ...(codes && { "Nacos-Force": codes }) })) as Result;
-  } catch (error) {
-    throw error instanceof ApiError && [0, 502, 504].includes(error.status) ? new ApiError(0, 0, t("outcomeUnknown")) : error;
+  const headers = { ...(seen && { "Nacos-Seen": seen }), ...(codes && { "Nacos-Force": codes }), "Nacos-Request-Id": makeId() };
+  for (let count = 0; ; count++) {
+    try {
+      return (await request(of, terms, headers)) as Result;
+    } catch (error) {
+      // After a lost answer, a refusal that only says "not now" says nothing of the first attempt.
+      if (!(error instanceof ApiError && [0, 502, 504, ...(count ? [503] : [])].includes(error.status))) throw error;
+      if (count === RETRIES_COUNT || !(await appliesOnce())) throw new ApiError(0, 0, t("outcomeUnknown"));
+    }
   }
+}
+
+/** Of a write whose answer was lost. The node applies it once, and answers with its first result. */
+const RETRIES_COUNT = 3;
+
+/** `crypto.randomUUID` exists only on pages with HTTPS. */
+function makeId(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
 }
 
 /** How long an answer may wait for a slow warning. */

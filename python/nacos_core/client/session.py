@@ -5,7 +5,8 @@ import os
 import random
 import ssl
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 import anyio
@@ -29,7 +30,7 @@ from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.common.back_off import lengthen
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, REQUEST_ID_HEADER, REQUEST_IDS_ABILITY, RETRY_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
 from nacos_core.common.wording import PYTHON, Reader
 from nacos_core.errors import MemberWasPaused, OutcomeUnknown
@@ -52,6 +53,9 @@ CLIENT_BACK_OFF_SECONDS_MAX: Final = 2.0
 
 _logger = logging.getLogger(__name__)
 
+_APPLIED_ONCE: Final = ("ConfigPublishRequest", "ConfigRemoveRequest")
+"""They get a request id, and one retry if their outcome is unknown."""
+_UNAVAILABLE: Final = 503
 _UNREGISTERED: Final = 301
 _UNKNOWN_TO_REGISTRY: Final = -401
 """The registry of Nacos learns of a new connection a moment after the connection has passed its health check."""
@@ -306,6 +310,35 @@ class Session:
             ServerRefused: the server refused the request.
         """
         self._check_usable()
+        if type not in _APPLIED_ONCE:
+            return await self._request(type, fields, response_type, is_repeatable, is_urgent, at, more_headers)
+        headers = {**(more_headers or {}), REQUEST_ID_HEADER: os.urandom(16).hex()}
+        send = partial(self._request, type, fields, response_type, is_repeatable, is_urgent)
+        deadline = anyio.current_time() + self._timeout_seconds
+        try:
+            return await send(at, headers)
+        except OutcomeUnknown as error:
+            unknown = error
+        with anyio.CancelScope(deadline=deadline), suppress(Unreachable, ConnectionLost, AccessDenied):
+            current = await self._usable_connection()
+            if REQUEST_IDS_ABILITY in current.connection.abilities and anyio.current_time() < deadline:
+                try:
+                    return await send(current, headers | {RETRY_HEADER: "true"})
+                except ServerRefused as error:
+                    if error.code != _UNAVAILABLE:  # that says nothing of the first attempt
+                        raise
+        raise unknown
+
+    async def _request[Response: GrpcResponse](
+        self,
+        type: str,
+        fields: object,
+        response_type: type[Response],
+        is_repeatable: bool,
+        is_urgent: bool,
+        at: Connected | None,
+        more_headers: Mapping[str, str] | None,
+    ) -> Response:
         was_sent = False
         with anyio.move_on_after(self._timeout_seconds):
             while True:

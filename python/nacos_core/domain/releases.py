@@ -26,3 +26,6 @@ def explain_too_old_to_share(members: str) -> str:
 # 0.9.0
 REFUSALS_HAVE_DIAGNOSTICS: Final = 9
 """Snapshots: the stored result of a refused command has its diagnostic as a third field."""
+CHECKS_IN_THE_LOG: Final = 9
+"""Log, snapshots: a write carries the revisions that it was checked against, its request id and its forced codes. A
+publication without them is refused if its configuration has a schema or is encrypted."""

@@ -43,6 +43,7 @@ from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.readiness.advice import AdvisingConsensus
 from nacos_core.server.readiness.driver import MemberHealth
 from nacos_core.server.readiness.pauses import Pauses
+from nacos_core.server.retries import Retries
 from nacos_core.server.routes import Routes
 from nacos_core.server.samples import Samples
 from nacos_core.server.writes import Writes
@@ -399,6 +400,7 @@ class NodeParts:
             log_clock=self.log_clock,
             state=self._state_machine,
             writes=self._writes,
+            retries=Retries(self._state_machine, queries),
             confirm=self._raft.read if traffic is None else partial(traffic.confirm, self._raft.read),
             background=background,
             cluster=view,

@@ -14,7 +14,7 @@ import msgspec
 from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.wording import HTTP, Message
 from nacos_core.domain.releases import REFUSALS_HAVE_DIAGNOSTICS
-from nacos_core.errors import CommandRefused, OutcomeUnknown, read_refusal
+from nacos_core.errors import CheckOutdated, CommandRefused, OutcomeUnknown, read_refusal
 from nacos_core.replication import footprint
 
 _FAILED: Final = "failed"
@@ -51,6 +51,9 @@ class Incomplete(Problem, frozen=True):
     kind: str = _FAILED
 
 
+OUTDATED: Final = Refusal("outdated")
+"""The command was checked against other revisions than the present ones."""
+
 NotApplied: TypeAlias = Refusal | Failure
 
 RawOutcome: TypeAlias = str | int | bool | Problem | None
@@ -59,7 +62,7 @@ RawOutcome: TypeAlias = str | int | bool | Problem | None
 type StoredOutcome = str | int | bool | list[str] | None
 """The same as plain data, as snapshots contain it and the core returns it."""
 
-Outcome: TypeAlias = str | int | bool | CommandRefused | OutcomeUnknown | None
+Outcome: TypeAlias = str | int | bool | CommandRefused | CheckOutdated | OutcomeUnknown | None
 """The same for the callers of a command."""
 
 encode = msgspec.msgpack.Encoder().encode
@@ -244,6 +247,8 @@ def read_outcome(stored: StoredOutcome) -> Outcome:
     if not isinstance(stored, list):
         return stored
     kind, text, *more = stored
+    if kind == OUTDATED.kind:
+        return CheckOutdated()
     if kind == _FAILED:
         return OutcomeUnknown(f"outcome unknown: {text}")
     return read_refusal(kind, msgspec.json.decode(more[0], type=Diagnostic) if more else text)

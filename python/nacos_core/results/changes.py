@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
 from nacos_core.results.conversions import OptionalTime, Time
@@ -124,6 +125,8 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """That of its pending request."""
     server_name: str = ""
     """The name of an MCP server, if all items are configurations of it."""
+    forced: list[str] = []
+    """The codes of the objections that its author or its reviewer has overridden."""
 
     changed_at = Time("time")
     at = OptionalTime("due_time")
@@ -202,6 +205,8 @@ class NewChange(msgspec.Struct, rename="camel", omit_defaults=True):
     change_id: str | None
     meetings: list[Meeting] = []
     """After a dry run: the open changes that the undo meets."""
+    refusal: Diagnostic | None = None
+    """Of a dry run: the write would need a review. Any other refusal is an error."""
 
 
 class PlannedItem(msgspec.Struct, rename="camel"):

@@ -218,6 +218,8 @@ class KeysChanged(msgspec.Struct, rename="camel"):
     """Of a dry run: those that the write would need to confirm."""
     diagnostics: list[Diagnostic] = []
     """The same as ``warnings``, as data."""
+    refusal: Diagnostic | None = None
+    """Of a dry run: the write would need a review. Any other refusal is an error."""
 
     def set_diagnostics(self, diagnostics: list[Diagnostic]) -> None:
         """Replace its warnings in all three forms."""

@@ -1,4 +1,4 @@
-"""The result of a dry run (docs/reference/objections.md)."""
+"""The result of a dry run (docs/reference/writes.md)."""
 
 from typing import Literal
 

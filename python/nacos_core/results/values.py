@@ -2,6 +2,7 @@
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import Key
 from nacos_core.results.conversions import Time
@@ -104,6 +105,8 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     """The open changes that it meets, if nothing was written. Otherwise the receipt has them."""
     is_unchanged: bool = False
     """A dry run has found that the value is like this already."""
+    refusal: Diagnostic | None = None
+    """Of a dry run: the write would need a review. Any other refusal is an error."""
 
 
 class Reference(msgspec.Struct, rename="camel"):

@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
+from inspect import isawaitable
 from typing import Final
 
 import msgspec
@@ -13,7 +14,8 @@ from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.topics import Topic
-from nacos_core.errors import Denied, NacosCoreError
+from nacos_core.errors import Denied, NacosCoreError, OutcomeUnknown
+from nacos_core.replication.applied_requests import AppliedRequest
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Result
 from nacos_core.results.receipts import Receipt
@@ -25,7 +27,8 @@ from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle, add_details
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
-from nacos_core.server.review_terms import Submitted
+from nacos_core.server.retries import Attempt
+from nacos_core.server.review_terms import Submitted, wants_review
 from nacos_core.server.steps import Findings
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
 
@@ -45,6 +48,9 @@ class Deferred:
 DEFERRED: Final = Deferred()
 
 
+type Recall = Callable[[Call, AppliedRequest], object]
+
+
 class Call(msgspec.Struct, eq=False):
     """A request with the style for its API version."""
 
@@ -58,6 +64,39 @@ class Call(msgspec.Struct, eq=False):
     missing_members: tuple[str, ...] = ()
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
+    attempt: tuple[Attempt, Recall | None] | None = None
+    """If the request has an id, until it is answered."""
+
+    def begin_attempt(self, recall: Recall | None) -> bool:
+        """Note the id of the request. Return True if that was applied before, so that its handler must not run."""
+        self.attempt = self.context.retries.begin(self.request, self.context.name_action()), recall
+        return self._answer_repetition()
+
+    def _answer_repetition(self) -> bool:
+        assert self.attempt is not None, "only a request with an id can be repeated"
+        attempt, recall = self.attempt
+        if (first := self.context.retries.find_first(attempt)) is None:
+            return False
+        self.attempt = None
+        self.start(partial(self._find_first_answer, first, recall), is_waiting=True)
+        return True
+
+    async def _find_first_answer(self, first: AppliedRequest, recall: Recall | None) -> object:
+        if (reply := await self.context.retries.find_reply(first)) is not None:
+            return reply
+        name = first.change_id or "this request"
+        if first.is_whole and wants_review(self.request):
+            assert isinstance(first.outcome, int), "that is the number of the stored request"
+            return Submitted.of(first.outcome, first.state, first.change_id, f"{name} is {first.state}")
+        if recall is None or not first.is_whole:
+            done = "was applied" if first.is_whole else "was applied, perhaps only in part"
+            raise OutcomeUnknown(f"outcome unknown: {name} {done}, but no member has its answer any more")
+        data = recall(self, first)
+        data = await data if isawaitable(data) else data
+        if self.draft is None:
+            return data
+        self._send_with_receipt(data, Receipt(first.change_id, first.state))
+        return DEFERRED
 
     async def ask_all[T, Q](self, topic: Topic[Q, T], question: Q) -> Answers[T]:
         """Ask all members. The response names the silent ones in a header."""
@@ -188,6 +227,11 @@ class Call(msgspec.Struct, eq=False):
         return await self.stream(self.style.headers, join_lists(parts, *(around or self.style.around_list())))
 
     def _send(self, reply: Reply) -> None:
+        if self.attempt is not None:
+            if self._answer_repetition():  # another attempt has come first while the handler ran
+                return
+            self.context.retries.keep(self.attempt[0], reply)
+            self.attempt = None
         request, headers = self.request, self._add_missing(reply.headers)
         self.context.hub.connections.reply_http(request.connection, request.call, reply.status, headers, reply.body)
 

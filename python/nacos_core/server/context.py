@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from nacos_core.server.clients.queries import ClusterQuery
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.readiness.driver import MemberHealth
+    from nacos_core.server.retries import Retries
     from nacos_core.server.samples import Sample
     from nacos_core.server.writes import Writes
     from nacos_core.settings import Settings
@@ -82,7 +83,16 @@ class Auditor(Protocol):
     def watch(self, request: Request, command: Command) -> Callable[[Result, str], None] | None:
         """Return a function that records the command, given its result and any id of its change; or None."""
 
-    def note(self, request: Request | None, action: str, object: str, detail: str = "", change: str = "") -> None:
+    def note(
+        self,
+        request: Request | None,
+        action: str,
+        object: str,
+        detail: str = "",
+        change: str = "",
+        *,
+        forced: tuple[str, ...] = (),
+    ) -> None:
         """Record an operation that is no command. Without a request it is one of the server itself."""
 
     def note_attempt(self, request: Request, action: str, user: str, object: str, detail: str = "") -> None:
@@ -111,6 +121,7 @@ class Context(msgspec.Struct, kw_only=True):
     state: StateMachine
     writes: Writes
     """The one way to the log."""
+    retries: Retries
     confirm: Confirm
     """Calls back once the stores hold everything that was committed before the call, or with an error."""
     background: Background
@@ -148,10 +159,19 @@ class Context(msgspec.Struct, kw_only=True):
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
         return self.objects[kind]  # type: ignore[return-value]
 
-    def note(self, request: Request, action: str, object: str, detail: str = "", change: str = "") -> None:
+    def note(
+        self,
+        request: Request,
+        action: str,
+        object: str,
+        detail: str = "",
+        change: str = "",
+        *,
+        forced: tuple[str, ...] = (),
+    ) -> None:
         """Record an operation that is no command in the audit log, if an authenticated user sent the request."""
         if request.user is not None and self.auditor is not None:
-            self.auditor.note(request, action, object, detail, change)
+            self.auditor.note(request, action, object, detail, change, forced=forced)
 
     def note_login(self, request: Request, user: str, failure: str = "") -> None:
         """Record a login in the audit log, or the reason why it has failed."""

@@ -29,8 +29,10 @@ from functools import partial
 from typing import Any, Final, Literal, NamedTuple, TypeAlias, overload
 
 from nacos_core._core import HttpRequest
+from nacos_core.common.names import REQUEST_ID_HEADER
+from nacos_core.replication.applied_requests import AppliedRequest
 from nacos_core.replication.proposals import Unapplied
-from nacos_core.server.call import Call, Deferred
+from nacos_core.server.call import Call, Deferred, Recall
 from nacos_core.server.context import Context
 from nacos_core.server.parameters import Declaration, Parameters, declarations, plan
 from nacos_core.server.response_styles import EXPECTED_ERRORS, style_of
@@ -146,12 +148,16 @@ def DELETE(*paths: str, audience: Audience | None = None, variant: Variant | Non
     return _routes("DELETE", paths, audience, variant)
 
 
+def _recall_flag(call: Call, first: AppliedRequest) -> bool:
+    return first.outcome is not False
+
+
 class Endpoint:
     """A handler with its declaration. Endpoints that the core answers itself have no handler."""
 
     __slots__ = (
         *("access", "content", "foresee", "handler", "has_forecast", "is_async"),
-        *("parameters", "response", "routes", "statuses", "summary"),
+        *("parameters", "recall", "response", "routes", "statuses", "summary"),
     )
 
     def __init__(
@@ -167,6 +173,7 @@ class Endpoint:
         statuses: tuple[int, ...],
         has_forecast: bool = False,
         foresee: Callable[..., Any] | None = None,
+        recall: Recall | None = None,
     ) -> None:
         self.routes = routes
         self.handler = handler
@@ -178,6 +185,7 @@ class Endpoint:
         self.statuses = statuses
         self.has_forecast = has_forecast or foresee is not None
         self.foresee = foresee
+        self.recall = recall or (_recall_flag if response is bool else None)
         self.is_async = inspect.iscoroutinefunction(handler)
 
     @property
@@ -194,6 +202,7 @@ def endpoint[T](
     content: Content = "data",
     statuses: tuple[int, ...] = (),
     has_forecast: bool = False,
+    recall: Recall | None = None,
 ) -> Callable[[Callable[..., Outcome[T] | Awaitable[Outcome[T]]]], Endpoint]: ...
 
 
@@ -204,6 +213,7 @@ def endpoint(
     content: Content = "data",
     statuses: tuple[int, ...] = (),
     has_forecast: bool = False,
+    recall: Recall | None = None,
 ) -> Callable[[Callable[..., object]], Endpoint]: ...
 
 
@@ -214,6 +224,7 @@ def endpoint(
     content: Content = "data",
     statuses: tuple[int, ...] = (),
     has_forecast: bool = False,
+    recall: Recall | None = None,
 ) -> Callable[[Callable[..., Any]], Endpoint]:
     """Declare the function below it as the handler of these routes.
 
@@ -223,6 +234,7 @@ def endpoint(
             some errors of this endpoint with the status of a success.
         has_forecast: its handler may run for a forecast (``forecasts.py``), because it changes nothing except through
             writes of the origin ``request``.
+        recall: builds the answer to a repeated request if no member has the first one (``retries.py``).
     """
 
     def declare(handler: Callable[..., object]) -> Endpoint:
@@ -237,6 +249,7 @@ def endpoint(
             content=content,
             statuses=statuses,
             has_forecast=has_forecast,
+            recall=recall,
         )
 
     return declare
@@ -291,6 +304,8 @@ class Operation:
         call = Call(context, request, self._version, self._style)
         if request.method != "GET":
             call.draft = context.writes.receipts.begin(request)
+            if REQUEST_ID_HEADER in request.headers and call.begin_attempt(endpoint.recall):
+                return
         try:
             arguments = (call,) if parameters is None else (call, plan(parameters, self._version).read(call))
             if endpoint.is_async:

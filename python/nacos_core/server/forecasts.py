@@ -1,4 +1,4 @@
-"""How a request asks for its forecast, and how it is bound to one (docs/reference/objections.md).
+"""How a request asks for its forecast, and how it is bound to one (docs/reference/writes.md).
 
 A forecast is the request itself below another path, so a member of an earlier release cannot take it for a write. It
 passes the handler of the real write, and is a dry run there (``Writes.dry_run``).

@@ -15,7 +15,8 @@ from typing import Any, Final
 import msgspec
 
 from nacos_core._core import GrpcRequest
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, REQUEST_ID_HEADER, RETRY_HEADER
+from nacos_core.domain.releases import CHECKS_IN_THE_LOG
 from nacos_core.errors import (
     AlreadyExists,
     Coded,
@@ -31,6 +32,7 @@ from nacos_core.errors import (
 )
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Result, Unapplied
+from nacos_core.replication.versions import VersionState
 from nacos_core.results.receipts import Receipt
 from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.context import Context
@@ -48,6 +50,7 @@ from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, InvalidFlag
 from nacos_core.server.responses import OVER_QUOTA
+from nacos_core.server.retries import Attempt
 from nacos_core.server.review_terms import Submitted
 
 _ERRORS: Final[dict[type[Exception], int]] = {
@@ -85,13 +88,28 @@ class GrpcCall(msgspec.Struct, eq=False):
     refused_code: int | None
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
+    attempt: Attempt | None = None
+
+    def begin_write(self) -> None:
+        """Note the receipt and the request id of a write whose response has no fields of its own."""
+        self.draft = self.context.writes.receipts.begin(self.request)
+        if REQUEST_ID_HEADER in self.request.headers:
+            if RETRY_HEADER in self.request.headers and self.context.state[VersionState].used < CHECKS_IN_THE_LOG:
+                raise OutcomeUnknown("outcome unknown: no write is retried until the upgrade is finished")
+            self.attempt = self.context.retries.begin(self.request, self.context.name_action())
 
     def answer(self, **fields: object) -> None:
         """Send a success with the fields of the response type."""
         succeed(self.context, self.request, self.response_type, self.request_id, fields)
 
     def fail(self, error: Exception) -> None:
-        """Send the response for an error."""
+        """Send the response for an error, or that of the first attempt if this one is a repetition."""
+        if self.attempt is not None and (first := self.context.retries.find_first(self.attempt)):
+            if self.draft is None:
+                self.answer()
+            else:
+                self._send_receipt({}, Receipt(first.change_id, first.state))
+            return
         note_invalid(self.context, self.request, error)
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):

@@ -17,15 +17,15 @@ keeps its place among the others, while a bulk write runs in slices between othe
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
-from typing import Any, ClassVar, Final, Literal, TypeAlias
+from typing import ClassVar, Final, Literal, TypeAlias, get_args
 
 import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
-from nacos_core.common.diagnostics import to_diagnostic
+from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.names import RECEIPT_HEADER
-from nacos_core.common.objections import ALL, Objection
+from nacos_core.common.objections import ALL, Objection, ObjectionCode
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.common.wording import HTTP, Message
 from nacos_core.errors import NacosCoreError
@@ -50,7 +50,7 @@ Origin: TypeAlias = Literal[
 CHECKING_STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     # Refuses a write that has waited through a long pause of this member, and plays the faults of tests. Then it notes
     # the revisions that the later stages check against.
-    "admission": ("request", "client", "embedded"),
+    "admission": ("request", "client", "embedded", "node"),
     # Finds the effects of the write of an own writer, and the reasons to take it for a mistake (``objections.py``).
     "objections": ("request",),
     # Refuses references to secrets without the permission, and masks that would replace stored secrets. Objects to
@@ -106,7 +106,7 @@ class Submission(msgspec.Struct, frozen=True):
 
     saving: Command
     conclude: Callable[[Outcome], Submitted]
-    """Gets its outcome."""
+    """Gets its outcome, and returns the answer."""
 
 
 class Findings(Unapplied):
@@ -131,11 +131,20 @@ class Findings(Unapplied):
         """The refusal, unless a review would get past it."""
         return None if isinstance(self.refusal, ReviewNeeded) else self.refusal
 
+    @property
+    def protection(self) -> Diagnostic | None:
+        """The refusal, if a review would get past it.
+
+        The answers to `dryRun` have it as a field. The console and the commands of 0.8.0 show a diff first, and
+        choose the review afterwards.
+        """
+        return self.refusal.diagnostic if isinstance(self.refusal, ReviewNeeded) else None
+
     def require_passed(self) -> None:
-        """Raise the error with which the real write would be answered."""
-        if self.refusal is not None:
-            raise self.refusal
-        if self.objections:
+        """Raise the error with which the real write would be answered, unless that is ``protection``."""
+        if self.obstacle is not None:
+            raise self.obstacle
+        if self.objections and self.refusal is None:
             raise Doubted(self.objections, self.confirmed)
 
     def show(self, refusal: Message = "") -> Forecast:
@@ -182,8 +191,8 @@ class Write(msgspec.Struct, eq=False):
     """They wrap it, so that the members repeat the checks that protect the writes of others."""
     seen_md5: str | None = None
     """The formal content that must still be there when it is applied. Empty: there must be none."""
-    basis: Any = None
-    """The revisions that the checks have read, in the form of the feature that has the members compare them."""
+    envelope: Callable[[Write, Command], Command] | None = None
+    """Wraps it last, with the revisions that the checks have read."""
     reads_content: bool = False
     """A check might judge it otherwise if its configurations had other contents."""
     entry: bytes = b""
@@ -204,6 +213,14 @@ class Write(msgspec.Struct, eq=False):
         return frozenset() if self.request is None else read_confirmed(self.request)
 
     @property
+    def forced(self) -> tuple[str, ...]:
+        """The codes of the objections that its sender has overridden. Our clients name those that they have found."""
+        if not (confirmed := self.confirmed):
+            return ()
+        codes = {each.code for each in self.findings.objections} if ALL in confirmed else confirmed
+        return tuple(sorted(_CODES.intersection(codes)))
+
+    @property
     def is_computed(self) -> bool:
         """Whether the node has computed its content from the present one."""
         return isinstance(self.request, HttpRequest) and self.request.path.endswith("/cs/config/key")
@@ -214,6 +231,7 @@ class Write(msgspec.Struct, eq=False):
         return self.request is not None and is_own_writer(self.request)
 
 
+_CODES: Final[frozenset[str]] = frozenset(get_args(ObjectionCode.__value__))
 _GIVEN_COUNT: Final = Write.__struct_fields__.index("command")
 
 

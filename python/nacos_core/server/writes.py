@@ -299,7 +299,7 @@ class Writes:
             findings.objections = select_unconfirmed(findings.objections, first.confirmed)
             return findings
         saving = Write(findings.submission.saving, "client", first.request).begin(findings)
-        saving.basis, saving.reads_content = first.basis, any(each.reads_content for each in writes)
+        saving.envelope, saving.reads_content = first.envelope, any(each.reads_content for each in writes)
         if isinstance(result := await self._send_and_wait(saving), NacosCoreError):
             raise result
         return findings.submission.conclude(result)

@@ -128,7 +128,7 @@ class Traffic:
             node.process_events()
 
     def _require_leader(self, writes: Sequence[Write]) -> None:
-        is_sent = writes[0].origin != "embedded" and not writes[0].is_dry_run
+        is_sent = writes[0].origin in ("request", "client") and not writes[0].is_dry_run
         if is_sent and any(self.faults.take(_WITHOUT_LEADER)):
             raise NotReady("no leader accepts writes at the moment, try again later")
 

@@ -125,6 +125,7 @@ function EntryDialog({ entry }: { entry: Entry }) {
     [t("object"), place ? `${place} / ${name}` : name],
     [t("change"), entry.changeId && <a href={href("change", { id: entry.changeId })}>{entry.changeId}</a>],
     [t("detail"), detail],
+    [t("forced"), entry.forced?.join(", ")],
     [t("user"), entry.user],
     [t("time"), fullTime(msOf(entry))],
     [t("address"), forwardedFor ? t("forwarded", { client: forwardedFor, proxy: entry.address }) : entry.address],

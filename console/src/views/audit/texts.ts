@@ -107,6 +107,7 @@ export const t = textsOf({
   tokenAdd: ["Create token", "创建令牌"],
   tokenRemove: ["Revoke token", "吊销令牌"],
   transaction: ["Change MCP server", "修改 MCP 服务"],
+  forced: ["Forced", "已强制确认"],
   unconfirmed: ["unconfirmed", "未确认"],
   unconfirmedText: [
     "The node stopped waiting for the outcome, so the change may be missing.",

@@ -33,9 +33,14 @@ export function State({ change: { state, percent, undoneById, dueTime, isStale }
   );
 }
 
-/** Mark a change that has skipped the review of a protected namespace. */
+/** Mark a change that has skipped the review of a protected namespace, or has overridden objections. */
 export function Override({ change }: { change: Change }) {
-  return change.isOverride ? <span class="tag bad">{t("override")}</span> : null;
+  return (
+    <>
+      {change.isOverride && <span class="tag bad">{t("override")}</span>}
+      {change.forced?.length ? <span class="tag warn">{t("forced", { codes: change.forced.join(", ") })}</span> : null}
+    </>
+  );
 }
 
 /** It is green only if every client has reported that it uses the change, and no instance was lost after it. */

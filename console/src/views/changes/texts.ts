@@ -70,6 +70,7 @@ export const t = textsOf({
     "其他命名空间中有 {count} 个未完成的申请或分批发布",
   ],
   outdated: ["outdated", "已过期"],
+  forced: ["Forced: {codes}", "已强制确认：{codes}"],
   override: ["Override", "紧急变更"],
   paused: ["Paused", "已暂停"],
   refused: ["It cannot be taken back now: {text}", "当前无法撤销：{text}"],

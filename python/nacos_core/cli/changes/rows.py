@@ -30,6 +30,7 @@ def describe_people(change: ChangeRow) -> str:
     """Return the author, and the reviewer if there is one."""
     verb = change.state if change.state in ("rejected", "withdrawn") else "approved"
     user = (change.user or "-") + (" (override)" if change.is_override else "")
+    user += f" (forced: {','.join(change.forced)})" if change.forced else ""
     return user + (f", {verb} by {change.reviewer}" if change.reviewer else "")
 
 

@@ -158,7 +158,8 @@ def roll_back(
 def _confirm_rollback(
     out: Printer, client: BlockingClient, name: str, restore: int, revision: int | None, terms: Terms
 ) -> None:
-    checked = client.values.roll_back(name, restore, revision=revision, dry_run=True, force=terms.get("force", False))
+    at_once: Terms = {**terms, "steps": None}
+    checked = client.values.roll_back(name, restore, revision=revision, dry_run=True, **at_once)
     if checked.state == "unchanged":
         return
     effect = settle(out, client, checked)

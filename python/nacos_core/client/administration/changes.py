@@ -9,7 +9,7 @@ import anyio
 
 from nacos_core.client.administration import effects, rollouts
 from nacos_core.client.administration.notes import warn
-from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
+from nacos_core.client.administration.remote import CHANGE_PATH, Remote, require_unprotected, to_ms
 from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
 from nacos_core.client.administration.terms import AnyChange, Change, Force, Terms, id_of, submittable
 from nacos_core.client.answers import decode
@@ -138,6 +138,7 @@ class Changes:
             checked = await remote.post(
                 f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
             )
+            require_unprotected(checked.refusal)
             warn(*list_conflicts(checked.meetings))
             return Change("", "checked", checked, meetings=tuple(checked.meetings))
         if remote.steps:

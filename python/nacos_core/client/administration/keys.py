@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.client.administration.notes import warn
-from nacos_core.client.administration.remote import Remote, encode, name_override
+from nacos_core.client.administration.remote import Remote, encode, name_override, require_unprotected
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotFound
@@ -194,6 +194,7 @@ class Keys:
             done = decode(await remote.admin.send_json(_PATH, query, body), KeysChanged)
         except NoSuchRoute:
             return await self._open_locally(data_id, group).change(wanted, terms, is_dry_run=dry_run)
+        require_unprotected(done.refusal)
         if done.diagnostics:  # a node of 0.8.0 sends only texts
             done.set_diagnostics([reword(each, remote.reader) for each in done.diagnostics])
         done.objections = remote.select_unconfirmed(done.objections)

@@ -14,7 +14,7 @@ from nacos_core.client.http.api import AdminApi
 from nacos_core.client.paging import Listing, PagedList
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.threads import run_callback
-from nacos_core.common.diagnostics import reword
+from nacos_core.common.diagnostics import Diagnostic, reword
 from nacos_core.common.items import Items
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER, TYPED_HEADER
 from nacos_core.common.objections import Objection, explain_unknown_code, is_confirmed
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
 _DRAFT: Final = Parameter("draft", True)
+_REVIEW_NEEDED: Final = 20403
 _WARNINGS_SHARE: Final = 0.5
 """Of the timeout, for which a server may look for objections, and again for warnings."""
 
@@ -257,6 +258,12 @@ def _to_text(value: object) -> str:
             return ",".join(value)
         case _:
             return str(value)
+
+
+def require_unprotected(refusal: Diagnostic | None) -> None:
+    """Raise the error of the real write, if a dry run has found that it needs a review."""
+    if refusal is not None:
+        raise ServerRefused(refusal, _REVIEW_NEEDED)
 
 
 def to_ms(time: datetime) -> int:

@@ -7,7 +7,7 @@ from typing import Unpack
 from nacos_core.client import values
 from nacos_core.client.administration import rollouts
 from nacos_core.client.administration.notes import warn
-from nacos_core.client.administration.remote import Remote, encode
+from nacos_core.client.administration.remote import Remote, encode, require_unprotected
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
@@ -150,7 +150,9 @@ class Values:
     ) -> Change[ChangedValue]:
         """Make a change. ``wanted`` has the members of a value in an apply."""
         remote, key = self._remote.on(terms, has_steps=True), {"namespaceId": self._namespace, "name": name}
-        _check_dry_run(remote, dry_run)
+        if dry_run and remote.steps:
+            dry = Parameter("dry_run", True)
+            raise SettingsError(t"{dry} changes nothing, and takes no steps: omit {dry} or {Parameter('steps')}")
         is_computed = revision is not None or "sharedWith" in wanted  # sharing writes today's text again
         base = encode(keepBase=is_computed or None)
         if remote.steps:
@@ -158,6 +160,7 @@ class Values:
         fields = encode(**wanted, revision=revision, changeMessage=remote.message or None, dryRun=dry_run or None)
         write = values.remove_value if wanted == {"value": None} else values.set_value
         done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
+        require_unprotected(done.refusal)
         if done.apply_id is None:
             warn(*list_conflicts(done.meetings))
             is_checked = dry_run and not done.is_unchanged

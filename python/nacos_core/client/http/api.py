@@ -1,11 +1,13 @@
 """The one way of administration to send a request: with the login, to the first server that can answer it.
 
 A request for stored data asks its member to let the leader confirm that data. A member that is silent, does not serve
-or has no leader is passed over. A write goes to the next member only if it is certain that it has had no effect.
+or has no leader is passed over. A write goes to the next member if it is certain that it has had no effect, or
+that the cluster applies it only once.
 """
 
 import copy
 import math
+import os
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
@@ -29,7 +31,7 @@ from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.threads import run_sync
 from nacos_core.client.tls import Tls
-from nacos_core.common.names import CONFIRM_HEADER
+from nacos_core.common.names import CONFIRM_HEADER, REQUEST_ID_HEADER
 from nacos_core.common.wording import PYTHON, Reader
 from nacos_core.errors import OutcomeUnknown
 
@@ -43,6 +45,8 @@ CLIENT_PATIENCE_SECONDS: Final = 3.0
 """How long a request is repeated while members decline it and none takes it. An election is shorter."""
 CLIENT_CHECK_SECONDS: Final = 10.0
 """Minimum time for the answer to a check, while a server works on a long request."""
+CLIENT_RETRIES_COUNT_MAX: Final = 10
+"""Retries of a write whose outcome is unknown."""
 _ROUND_PAUSE_SECONDS: Final = 0.1
 _CHECK: Final = Request("GET", "/nacos/v3/admin/core/state/liveness")
 """Any response will do, so a Nacos need not have this path."""
@@ -217,8 +221,40 @@ class AdminApi:
             OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
-        send = partial(self._send_logged_in, request, read_body)
+        is_stored = needs_confirmation(request.path) and not request.only_reads
+        send = partial(self._write if is_stored else self._send_logged_in, request, read_body)
         return await (send() if self._insist is None else self._insist(send))
+
+    async def _write(self, request: Request, read_body: ReadBody | None) -> Any:
+        """Send a write with a request id, and retry it while its outcome is unknown."""
+        request = request._replace(headers={**request.headers, REQUEST_ID_HEADER: os.urandom(16).hex()})
+        try:
+            return await self._send_logged_in(request, read_body)
+        except OutcomeUnknown as error:
+            unknown = error
+        deadline = anyio.current_time() + self.timeout_seconds
+        for _ in range(CLIENT_RETRIES_COUNT_MAX):
+            if anyio.current_time() > deadline or not await self.applies_once():
+                break
+            try:
+                return await self._send_logged_in(request._replace(is_retry=True), read_body)
+            except OutcomeUnknown as error:
+                unknown = error
+                await anyio.sleep(_ROUND_PAUSE_SECONDS)
+            except Unreachable, Declined, AccessDenied:  # they say nothing of the first attempt
+                break
+        raise unknown
+
+    async def applies_once(self) -> bool:
+        """Return whether the cluster applies a write with a request id only once. Nacos and 0.8.0 ignore the id."""
+        seconds = min(self.timeout_seconds, limits.CLIENT_CONNECT_SECONDS)
+        question = _CHECK._replace(headers={REQUEST_ID_HEADER: "true"}, silence_seconds=seconds)
+        for server in self._members.sort(self.servers):
+            with suppress(Unreachable, HttpFailure), anyio.move_on_after(seconds):
+                response = await self._http.send(await self._locate(server), question)
+                if response.status == 200:
+                    return REQUEST_ID_HEADER in response.headers
+        return False
 
     async def _send_logged_in(self, request: Request, read_body: ReadBody | None) -> Any:
         send = partial(self._send_to, read_body=read_body)

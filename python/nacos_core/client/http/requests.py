@@ -27,6 +27,8 @@ class Request(NamedTuple):
     """Gets the sent bytes of the body, and its size."""
     silence_seconds: float | None = None
     """How long the server may be silent. None: as long as the client allows."""
+    is_retry: bool = False
+    """It has a request id, and the cluster has said that it applies it only once."""
 
     @property
     def only_reads(self) -> bool:

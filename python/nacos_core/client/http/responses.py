@@ -47,7 +47,7 @@ def read_response(server: ServerAddress, request: Request, response: Response, o
         kind = response.headers.get(ERROR_HEADER.lower())
         if kind == UNCONFIRMED_KIND:
             raise Unconfirmed(error, error.code) from None
-        is_harmless = request.only_reads or kind == MemberWasPaused.wire_kind
+        is_harmless = request.only_reads or request.is_retry or kind == MemberWasPaused.wire_kind
         if response.status == 503 and (is_harmless or _is_before_handler(response.body)):
             raise Declined(error, error.code, error.data) from None
         raise refine(error, kind) from None

@@ -31,6 +31,8 @@ class AuditEntry(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The server stopped waiting for the outcome, so the change may be missing."""
     change_id: str = msgspec.field(default="", name="changeId")
     """The id of its change in the list of changes; empty if it belongs to none."""
+    forced: tuple[str, ...] = ()
+    """The codes of the objections that the user has overridden."""
 
 
 class AuditQuery(msgspec.Struct, frozen=True):

@@ -67,7 +67,7 @@ def _watch(recorder: Recorder, state: StateMachine, write: Write) -> None:
     if write.origin != "request":
         return
     changes, complete = [""], write.complete
-    write.complete = _add_record(recorder, write.request, write.command, complete, changes)
+    write.complete = _add_record(recorder, write.request, write.command, complete, changes, write.forced)
     if write.complete is not complete:
         write.observers += (lambda: changes.append((state[ChangeStore].find_latest() or ("",))[0]),)
 
@@ -80,10 +80,15 @@ def _watch_batch(recorder: Recorder, state: StateMachine, batch: Batch) -> bool:
 
 
 def _add_record(
-    recorder: Recorder, request: Request | None, command: Command, complete: Complete, changes: Sequence[str] = ("",)
+    recorder: Recorder,
+    request: Request | None,
+    command: Command,
+    complete: Complete,
+    changes: Sequence[str] = ("",),
+    forced: tuple[str, ...] = (),
 ) -> Complete:
     """Return a callback that also records the write of an authenticated user. By then, its change ends ``changes``."""
-    if request is None or request.user is None or (record := recorder.watch(request, command)) is None:
+    if request is None or request.user is None or (record := recorder.watch(request, command, forced)) is None:
         return complete
 
     def finish(result: Result) -> None:

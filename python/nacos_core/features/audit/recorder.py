@@ -60,7 +60,9 @@ class Recorder:
         self.unchanged_count = 0
         """Publications that were not recorded, because they changed nothing."""
 
-    def watch(self, request: HttpRequest | GrpcRequest, command: Command) -> Callable[[Result, str], None] | None:
+    def watch(
+        self, request: HttpRequest | GrpcRequest, command: Command, forced: tuple[str, ...] = ()
+    ) -> Callable[[Result, str], None] | None:
         """Return a function that records the command, given its result and any id of its change; or None."""
         outer, command = command, command.unwrap()
         described = command.describe_in(self._state)
@@ -88,7 +90,16 @@ class Recorder:
             action, (object, detail) = command.shown_tag or str(command.__struct_config__.tag), described
             if result is None and not detail:  # an item of a larger change, which has the reason
                 detail = self._explain(change)
-            self.note(request, action, object, detail, change, digests=(before, after), is_unconfirmed=is_unconfirmed)
+            self.note(
+                request,
+                action,
+                object,
+                detail,
+                change,
+                digests=(before, after),
+                is_unconfirmed=is_unconfirmed,
+                forced=forced,
+            )
             if also is not None:
                 self.note(request, str(outer.__struct_config__.tag), *also, change, is_unconfirmed=is_unconfirmed)
 
@@ -127,6 +138,7 @@ class Recorder:
         *,
         digests: tuple[str | None, str | None] = (None, None),
         is_unconfirmed: bool = False,
+        forced: tuple[str, ...] = (),
     ) -> None:
         """Record an operation of the user of a request. Without a request it has no user and no address.
 
@@ -154,6 +166,7 @@ class Recorder:
                 after=digests[1],
                 unconfirmed=is_unconfirmed,
                 change_id=change and store.find_id(change),
+                forced=forced,
             )
         )
 

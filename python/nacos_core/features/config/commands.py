@@ -65,9 +65,11 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
     def new_version(self, configs: Configs) -> NewVersion:
         is_kept, is_template = self.schema is None and not self.create_only, bool(self.values)
         if is_kept and (kept := configs.kept_schema(*self.key, self.type)):
-            type, schema = kept
-            return NewVersion(self.content, type, self.encrypted_data_key, schema, "formal version", is_template)
-        return NewVersion(self.content, self.type, self.encrypted_data_key, self.schema, "command", is_template)
+            return NewVersion(self.content, kept[0], self.encrypted_data_key, kept[1], "formal version", is_template)
+        # An omitted type is the one at the time of the entry. A write that is checked again may find another one.
+        current = configs.get(*self.key) if self.omitted & Omitted.TYPE and type(self) is PublishConfig else None
+        kept_type = self.type if current is None else current.type
+        return NewVersion(self.content, kept_type, self.encrypted_data_key, self.schema, "command", is_template)
 
     def replaced_versions(self, configs: Configs) -> list[ConfigView]:
         return [] if self.create_only else super().replaced_versions(configs)

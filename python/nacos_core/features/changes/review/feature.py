@@ -4,17 +4,22 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from nacos_core.common.names import REQUEST_IDS_ABILITY
 from nacos_core.features.changes.review.api import dry_runs, protections, requests, resuming
 from nacos_core.features.changes.review.api.base_guard import BaseGuard
 from nacos_core.features.changes.review.api.conditions import StrictConditions
+from nacos_core.features.changes.review.api.envelopes import Envelopes
 from nacos_core.features.changes.review.api.following import KeyFollower
 from nacos_core.features.changes.review.api.forecasts import Forecaster
 from nacos_core.features.changes.review.api.gate import ReviewGate
-from nacos_core.features.changes.review.commands import authoring, decisions, following, guarded
+from nacos_core.features.changes.review.commands import authoring, checked, decisions, following, guarded
 from nacos_core.features.changes.review.commands import protections as protection_commands
+from nacos_core.features.changes.review.revisions import OtherChanges
 from nacos_core.features.changes.review.state import Reviews
 from nacos_core.features.changes.review.tasks import run_schedule
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.values.state import Values
+from nacos_core.replication.applied_requests import AppliedRequests
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.steps import Step, is_not_plain, is_of_own_writer, one_by_one
 
@@ -29,6 +34,8 @@ def _open(host: Host) -> None:
 def _steps(host: Host) -> Iterator[Step]:
     context = host.context
     forecaster = context.own(Forecaster)
+    envelopes = Envelopes(context)
+    yield Step("admission", envelopes.concerns, envelopes.check)
     yield Step("objections", forecaster.concerns, forecaster.check)
     yield Step("validation", is_not_plain, one_by_one(StrictConditions(context.state).check))
     yield Step("validation", is_not_plain, one_by_one(BaseGuard(context.state).check))  # a plain one has no condition
@@ -48,15 +55,17 @@ async def _start(host: Host) -> None:
 
 
 FEATURE: Final = Feature(
-    state=[Reviews],
+    state=[Reviews, lambda state: OtherChanges(), lambda state: AppliedRequests(state[ChangeStore].find_latest)],
     commands=(
         *protection_commands.COMMANDS,
         *authoring.COMMANDS,
         *decisions.COMMANDS,
         *following.COMMANDS,
         *guarded.COMMANDS,
+        *checked.COMMANDS,
     ),
     endpoints=[protections, requests, resuming],
+    abilities={REQUEST_IDS_ABILITY: True},
     open=_open,
     steps=_steps,
     start=_start,

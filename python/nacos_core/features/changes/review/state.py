@@ -9,6 +9,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.common.wording import Message, Parameter, action
+from nacos_core.domain.releases import CHECKS_IN_THE_LOG
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.changes.review import planned
@@ -21,12 +22,14 @@ from nacos_core.features.config.versions import Version, read_version
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.values.state import Values
 from nacos_core.old_data.rules import rules_of
-from nacos_core.replication.commands import Command, RawOutcome, Refusal, find_resources, md5, walk
+from nacos_core.replication.commands import OUTDATED, Command, RawOutcome, Refusal, find_resources, md5, walk
 from nacos_core.replication.era_ids import skip_to_era
+from nacos_core.replication.versions import VersionState
 from nacos_core.results.keys import KeyEdit
 from nacos_core.results.reviews import Stage
 
 if TYPE_CHECKING:
+    from nacos_core._core import ConfigView
     from nacos_core.replication.state_machine import StateMachine
 
 PROTECTIONS_COUNT_MAX: Final = 1000
@@ -480,6 +483,13 @@ class Reviews:
 
     def intercept(self, command: Command, index: int, now_ms: int) -> RawOutcome:
         """See ``Interceptor.intercept``."""
+        has_checks = self._state[VersionState].used >= CHECKS_IN_THE_LOG
+        if has_checks and type(command) is PublishConfig and needs_checks(self._state.hub.configs.get(*command.key)):
+            return OUTDATED
+        return self.apply_unless_protected(command, index, now_ms)
+
+    def apply_unless_protected(self, command: Command, index: int, now_ms: int) -> RawOutcome:
+        """Apply the command of a write, or refuse it because it needs a review."""
         if self.protections and (blocking := self.find_blocking(command)):
             return Refusal.of(explain_protection(blocking[0].namespace, command))
         outcome = self._state.apply_command(command, index, now_ms)
@@ -488,6 +498,11 @@ class Reviews:
                 if command.namespace in each.namespaces:
                     self.delete(each.id)
         return outcome
+
+
+def needs_checks(formal: ConfigView | None) -> bool:
+    """Return whether a publication over this version must be ``Checked``. The core leaves those to ``intercept``."""
+    return formal is not None and bool(formal.schema or formal.encrypted_data_key)
 
 
 def _rename_user(edit: Edit, user: str, name: str) -> Edit:

@@ -45,6 +45,7 @@ class Fields(TypedDict, total=False):
     values: tuple[ValueItem, ...]
     filled: tuple[Key, ...]
     instances: InstanceItems
+    forced: tuple[str, ...]
 
 
 class _Draft(msgspec.Struct):
@@ -251,6 +252,8 @@ class ChangeStore:
         if (record := earlier or self._begin_record(draft, now_ms)) is None:
             return
         names = (*record.names, *(each for each in draft.names if not read_event_id(each)))
+        if record.forced and "forced" in draft.fields:
+            draft.fields["forced"] = tuple(sorted({*record.forced, *draft.fields["forced"]}))
         record = replace(record, names=tuple(dict.fromkeys(names)), **draft.fields)
         if events_count:
             record = replace(record, ranges=_extend(record.ranges, self._after_id + 1, self._after_id + events_count))

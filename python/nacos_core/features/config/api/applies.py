@@ -1,7 +1,7 @@
 """Endpoints that apply a set of changes all or nothing: at once, or in steps (docs/reference/git.md)."""
 
 from functools import partial
-from typing import Final, Unpack
+from typing import Final, Unpack, cast
 
 import msgspec
 
@@ -105,6 +105,7 @@ class Apply(Parameters):
     response=ApplySummary,
     statuses=(409,),
     has_forecast=True,
+    recall=lambda call, first: _summarize(call, Record((f"apply-{first.outcome}",), "apply", first.time_ms)),
 )
 async def apply_changes(call: Call, asked: Apply) -> ApplySummary | Unapplied:
     """Publish and remove configurations all or nothing, unless one has changed since the caller read it."""
@@ -155,6 +156,7 @@ class ApplyInSteps(Apply):
     response=StartedChange,
     statuses=(409,),
     has_forecast=True,
+    recall=lambda call, first: StartedChange(first.change_id, cast("int", first.outcome), []),
 )
 async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange | Unapplied:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
@@ -265,9 +267,13 @@ async def apply_checked(call: Call, command: ApplyChanges, **options: Unpack[Wri
     """Make an apply of ``prepare_apply``, or store it for review."""
     if isinstance(number := await write_apply(call, command, **options), Unapplied):
         return number
-    name = f"apply-{number}"
-    record = call.context.state[ChangeStore].find(name)
-    record = record or Record((name,), "apply", call.context.wall_clock(), command.source_user, command.message)
+    made = Record((f"apply-{number}",), "apply", call.context.wall_clock(), command.source_user, command.message)
+    return _summarize(call, made)
+
+
+def _summarize(call: Call, made: Record) -> ApplySummary:
+    """Return the answer to an apply. ``made`` stands for its record if that is gone."""
+    record = call.context.state[ChangeStore].find(made.key) or made
     created, changed, removed = (sum(each.operation == letter for each in record.configs) for letter in "IUD")
     return ApplySummary(
         record.apply_number,

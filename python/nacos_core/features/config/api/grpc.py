@@ -55,6 +55,7 @@ def get_config(call: GrpcCall, asked: NamedConfig) -> None:
 def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     """Publish a configuration."""
     context, request = call.context, call.request
+    call.begin_write()
     named = find_named_attributes(asked.addition_map) if asked.addition_map else {}
     get = named.get
     create_only, message, tag = get("createOnly"), get("changeMessage"), get("tag") or asked.tag
@@ -79,7 +80,6 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
         message=read_message(message) if message else "",
     )
     command = admit_publication(context, request, publication, terms)
-    call.draft = context.writes.receipts.begin(request)
     call.propose(command, explain=partial(_hide_usage, call, command.namespace))
 
 
@@ -100,5 +100,5 @@ def remove_config(call: GrpcCall, asked: RemovedConfig) -> None:
     key = (asked.tenant, asked.group or "", asked.data_id or "")
     user = author_of(call.context, call.request, None)
     message = read_message(asked.change_message)
-    call.draft = call.context.writes.receipts.begin(call.request)
+    call.begin_write()
     call.propose(build_remove_command(call.context, call.request, key, asked.tag or "", user, message))

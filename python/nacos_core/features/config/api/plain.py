@@ -7,8 +7,8 @@ validation or traces, takes none. A node without a cluster answers once it has a
 
 from functools import partial
 
-from nacos_core._core import GrpcRequest, Publications
-from nacos_core.errors import NacosCoreError
+from nacos_core._core import GrpcRequest, HttpRequest, Publications
+from nacos_core.errors import CheckOutdated, NacosCoreError
 from nacos_core.features.config.api import changes, grpc
 from nacos_core.formats.content_types import TYPE_ALIASES, TYPES
 from nacos_core.replication.proposals import Result
@@ -34,9 +34,14 @@ def _publish(host: Host, publications: Publications) -> None:
     context, numbers = host.context, range(len(publications))
     confirm = context.hub.connections.confirm_publication
 
+    def handle(request: HttpRequest | GrpcRequest) -> None:
+        host.handlers[type(request)](request)
+
     def answer(number: int, result: Result) -> None:
         if not isinstance(result, NacosCoreError):
             confirm(publications, number)
+        elif isinstance(result, CheckOutdated):  # it has a schema or is encrypted by now, so it is not plain
+            handle(publications.request(number))
         elif isinstance(request := publications.request(number), GrpcRequest):
             grpc.refuse_publication(context, request, result)
         else:
@@ -45,4 +50,4 @@ def _publish(host: Host, publications: Publications) -> None:
     batch = Batch(publications, publications.commands(), [partial(answer, each) for each in numbers])
     if not context.writes.propose_batch(batch):
         for request in map(publications.request, numbers):
-            host.handlers[type(request)](request)
+            handle(request)

@@ -8,7 +8,7 @@ from functools import partial
 
 from nacos_core._core import HttpRequest
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.common.objections import Objection, is_confirmed
+from nacos_core.common.objections import Objection
 from nacos_core.common.suggestions import explain_unknown_namespace
 from nacos_core.common.wording import Parameter
 from nacos_core.domain.config import objections
@@ -45,7 +45,7 @@ class Objector:
     async def _object(self, request: Request, writes: Sequence[Write]) -> None:
         background, found, namespaces = self._context.background, list[Objection](), set[str]()
         syntax = SyntaxCheck(self._context, request)
-        checks_syntax = not is_confirmed("invalid-syntax", writes[0].confirmed)
+        checks_syntax = "invalid-syntax" not in writes[0].confirmed  # after `true`, the change records what it finds
 
         def scan() -> Iterator[None]:
             for write in writes:
@@ -65,12 +65,16 @@ class Objector:
         await background.run_steps(scan())
         found += self._object_to_namespaces(request, namespaces)
         writes[0].findings.objections += (*found, *await syntax.run(is_bulk=len(writes) > 1))
+        if syntax.reads_content:
+            for write in writes:
+                write.reads_content = True
 
     def _object_to_edit(self, request: Request, write: Write, edit: ConfigEdit, new: NewVersion) -> Iterator[Objection]:
         if new.encrypted_data_key:
             return
         old, is_visible = self._state.hub.configs.get(*edit.key), may_view(self._context, request, edit.key)
         if isinstance(edit, PublishConfig | PublishGray) and not _takes_back(write.command):
+            write.reads_content |= edit.data_id.startswith(objections.ENCRYPTED_PREFIX)
             if old is None:
                 yield from objections.object_to_plain_text(edit.key)
             if (
@@ -79,14 +83,15 @@ class Objector:
                 and _is_blind(request, edit)
             ):
                 before = old.text if old else ""
+                write.reads_content |= b"\n" not in new.content.strip()
                 yield from objections.object_to_line(
                     edit.key, new.type, new.content.decode(), before, typed, may_view=is_visible
                 )
             if b"<<<<<<< " in new.content:
-                before = old.text if old and is_visible else ""
+                before, write.reads_content = old.text if old and is_visible else "", True
                 yield from objections.object_to_conflict(edit.key, new.content.decode(), before)
             if b"${{" in new.content and not new.is_template and not _is_marked_plain(request, edit):
-                plain = old.text if old and is_visible and not old.values else ""
+                plain, write.reads_content = old.text if old and is_visible and not old.values else "", True
                 yield from objections.object_to_references(edit.key, new.content.decode(), plain)
         schema = new.schema if new.schema_source == "command" and (old is None or old.schema != new.schema) else None
         is_copy = write.label is not None or isinstance(write.command, ApplyChanges)  # it may have a remark of Nacos

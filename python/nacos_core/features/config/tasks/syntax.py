@@ -4,7 +4,7 @@ A running application often ignores such a version and stays healthy. Its next s
 """
 
 from collections.abc import AsyncIterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -19,6 +19,9 @@ from nacos_core.formats.validation.inherited import is_inherited
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, Verdict
 from nacos_core.server.authorization import may, may_view
 from nacos_core.server.context import Context, Request
+
+_FAULTLESS: Final = b"{}"
+"""It has keys in each format, and excuses no slip. A content that may replace it may replace any."""
 
 
 class _Planned(NamedTuple):
@@ -37,6 +40,8 @@ class SyntaxCheck:
     def __init__(self, context: Context, request: Request) -> None:
         self._context, self._request = context, request
         self._planned: list[_Planned] = []
+        self.reads_content = False
+        """Whether its verdicts might differ if other contents were stored."""
 
     def add(self, edit: ConfigEdit, new: NewVersion, filler: Filler) -> None:
         """Note the content that clients would get, if it is new and has a syntax."""
@@ -54,6 +59,7 @@ class SyntaxCheck:
         )
         known = old if old and may_see and format_of(edit.data_id, old.type) == format else None
         is_same = known is not None and (known.content, known.type) == (content, new.type)
+        self.reads_content |= is_same
         if not (is_same or new.encrypted_data_key):
             subject = Subject(*edit.key, type=format, schema="", content=content, sets_schema=False)
             precedent = old.content if old and new.type == DEFAULT_TYPE else None
@@ -67,6 +73,9 @@ class SyntaxCheck:
     async def _object(self, deadline: float) -> AsyncIterator[Objection]:
         for subject, precedent, seen in self._planned:
             key = subject.namespace, subject.group, subject.data_id
+            if (await self._inspect(replace(subject, replaced=_FAULTLESS), deadline))[0] is ValidationResult.FITS:
+                continue
+            self.reads_content = True
             verdict, why = await self._inspect(replace(subject, replaced=seen), deadline)
             if verdict is ValidationResult.UNKNOWN:
                 yield object_to_syntax(key, subject.type, f"it cannot be checked, because {why}")

@@ -26,6 +26,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.formats.keys.admission import EDITS_COUNT_MAX, check_edits
 from nacos_core.formats.keys.messages import EditedKeys, EditKeys
 from nacos_core.formats.keys.objections import list_objections
+from nacos_core.replication.applied_requests import AppliedRequest
 from nacos_core.replication.commands import md5
 from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.keys import KeyEdit, KeysChanged, KeysRequest, KeyWarning
@@ -66,7 +67,13 @@ class ChangeKeys(Parameters):
     author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
 
 
-@endpoint(POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409), has_forecast=True)
+def _recall(call: Call, first: AppliedRequest) -> KeysChanged:
+    return KeysChanged(first.change_id, "done" if first.state == "done" else "running", [], "", [])
+
+
+@endpoint(
+    POST(*paths()), access="permission", response=KeysChanged, statuses=(404, 409), has_forecast=True, recall=_recall
+)
 async def change_keys(call: Call, asked: ChangeKeys) -> KeysChanged | Unapplied:
     """Set and remove keys of a configuration as one change. All other bytes stay."""
     change = _Change(call, asked, _read_body(asked.body))
@@ -190,11 +197,10 @@ class _Change:
         self, command: PublishConfig | ApplyChanges, options: WriteOptions, answer: KeysChanged
     ) -> Findings:
         """Make a dry run, and raise the refusal that the write would get."""
-        request = self._call.request
-        found = await self._context.writes.dry_run([command], request, **options)
-        # The console shows the diff first, and then offers the review that a protected namespace needs.
-        if refusal := found.obstacle if "x-nacos-console" in request.headers else found.refusal:
-            raise refusal
+        found = await self._context.writes.dry_run([command], self._call.request, **options)
+        if found.obstacle is not None:
+            raise found.obstacle
+        answer.refusal = found.protection
         if not found.is_unchanged:
             answer.state = "checked"
         return found

@@ -24,6 +24,7 @@ from nacos_core.features.changes.review import differences
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.changes.store.reach import Reach
 from nacos_core.features.values.state import Values
+from nacos_core.replication.applied_requests import AppliedRequest
 from nacos_core.replication.proposals import Unapplied
 from nacos_core.replication.retention import find_start
 from nacos_core.results.changes import (
@@ -221,6 +222,10 @@ async def get_differences(call: Call, asked: ItemsOfChange) -> ChangeDifferences
     return found
 
 
+def _recall_undo(call: Call, first: AppliedRequest) -> NewChange:
+    return NewChange(first.change_id)
+
+
 class UndoneChange(Parameters):
     id: str = _ID
     message: str = text("changeMessage", "Reason for taking it back.")
@@ -228,7 +233,14 @@ class UndoneChange(Parameters):
     is_dry_run: bool = flag("dryRun", "Only check it, with all the checks of the real undo.")
 
 
-@endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True)
+@endpoint(
+    POST(*_paths("/undo")),
+    access="permission",
+    response=NewChange,
+    statuses=(404, 409),
+    has_forecast=True,
+    recall=_recall_undo,
+)
 async def undo_change(call: Call, asked: UndoneChange) -> NewChange | Unapplied:
     """Take a change back as a whole, unless its keys or other items have changed since. It aborts an active rollout."""
     return await _undo(call, asked, None)
@@ -241,7 +253,12 @@ class UndoneInSteps(PlanParameters):
 
 
 @endpoint(
-    POST(*_paths("/undo/rollout")), access="permission", response=NewChange, statuses=(404, 409), has_forecast=True
+    POST(*_paths("/undo/rollout")),
+    access="permission",
+    response=NewChange,
+    statuses=(404, 409),
+    has_forecast=True,
+    recall=_recall_undo,
 )
 async def undo_change_in_steps(call: Call, asked: UndoneInSteps) -> NewChange | Unapplied:
     """Take a change of configurations and values back as a rollout."""
@@ -262,7 +279,7 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     if asked.is_dry_run:
         found = await undoing.dry_run(await undoing.try_out())
         found.require_passed()
-        return NewChange(None, found.meetings)
+        return NewChange(None, found.meetings, found.protection)
     if isinstance(name := await undoing.make(plan), Unapplied):
         return name
     made = (await read_index(call)).find(name)

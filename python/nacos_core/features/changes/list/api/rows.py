@@ -164,6 +164,7 @@ class RowBuilder:
             filled_count=len(self.filled),
             clients=None,
             server_name=self._name_server(),
+            forced=list(record.forced),
         )
 
     def _name_server(self) -> str:

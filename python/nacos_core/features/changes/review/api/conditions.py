@@ -51,7 +51,7 @@ class StrictConditions:
 
     def _check_promotion(self, write: Write, promotion: PromoteGray, request: HttpRequest) -> None:
         release = find_release(self._configs, promotion.key, promotion.name)
-        if request.parameters.get("keepBase", "").lower() == "false" or is_confirmed("undoes-change", write.confirmed):
+        if request.parameters.get("keepBase", "").lower() == "false":
             return
         if release is not None and (change := find_formal_change(self._configs, promotion.key, release)):
             user = f" by {change.user}" if change.user else ""
@@ -60,7 +60,8 @@ class StrictConditions:
             history = action("config history", promotion.data_id)
             remedy = t"see {history}, stop the release, and start a new one that has that change"
             write.findings.objections.append(Objection.of("undoes-change", text, remedy, "/".join(promotion.key)))
-        write.seen_md5 = self._configs.md5(*promotion.key)
+        if not is_confirmed("undoes-change", write.confirmed):
+            write.seen_md5 = self._configs.md5(*promotion.key)
 
     def _may_be_planned(self, request: Request, key: Key) -> bool:
         """Return whether the MD5 may be that of a planned content. The gate compares those."""

@@ -166,7 +166,7 @@ class ReviewGate:
         def conclude(saved: Outcome) -> Submitted:
             assert isinstance(saved, int), "refusals are raised"
             details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
-            context.note(request, "review.save", f"request-{saved}", details)
+            context.note(request, "review.save", f"request-{saved}", details, forced=writes[0].forced)
             return self._build_answer(saved, wish.stage, forecast.meetings, findings.warnings)
 
         findings.submission = Submission(saving, conclude)

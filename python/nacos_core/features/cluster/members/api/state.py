@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from nacos_core.common.names import REQUEST_ID_HEADER
+from nacos_core.domain.releases import CHECKS_IN_THE_LOG
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished
 from nacos_core.server import responses
 from nacos_core.server.call import Call
@@ -43,9 +45,13 @@ def get_readiness_text(call: Call) -> Reply:
     access="open",
     response=str,
 )
-def get_liveness(call: Call) -> str:
+def get_liveness(call: Call) -> Reply:
     """Return ok: this node is running."""
-    return "ok"
+    reply = call.style.success("ok")
+    is_asked = REQUEST_ID_HEADER in call.request.headers
+    if is_asked and call.context.state[VersionState].used >= CHECKS_IN_THE_LOG:
+        return reply._replace(headers=(*reply.headers, (REQUEST_ID_HEADER, "true")))
+    return reply
 
 
 @endpoint(

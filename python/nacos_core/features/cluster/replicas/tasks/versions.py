@@ -83,7 +83,7 @@ class Versions:
         command = write.command if write.label is None else write.label(write.command)
         for guard in write.guards:
             command = guard(command)
-        write.entry = self.encode(command)
+        write.entry = self.encode(command if write.envelope is None else write.envelope(write, command))
 
     def encode(self, command: commands.Command) -> bytes:
         """Return the log entry for a command.

@@ -1,7 +1,7 @@
 """Endpoints that show and change named values, and preview templates (docs/reference/values.md)."""
 
 from functools import partial
-from typing import Final
+from typing import Final, cast
 from urllib.parse import quote
 
 import msgspec
@@ -22,6 +22,7 @@ from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking import hiding
+from nacos_core.replication.applied_requests import AppliedRequest
 from nacos_core.replication.proposals import Unapplied
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.values import (
@@ -159,7 +160,15 @@ class SetValue(ChangeOfValue):
     restored: int = integer("restore", "Revision of an earlier version, whose text it gets again.")
 
 
-@endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
+async def _recall(call: Call, first: AppliedRequest) -> ChangedValue:
+    get = call.request.parameters.get
+    users, users_count = await _find_users(call, reference_of(namespace_of(get("namespaceId")), get("name", "")))
+    return ChangedValue(cast("int", first.outcome), users, users_count, change_id=first.change_id)
+
+
+@endpoint(
+    POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True, recall=_recall
+)
 async def set_value(call: Call, asked: SetValue) -> ChangedValue | Unapplied:
     """Create or change a value, and fill in all configurations that refer to it. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
@@ -178,7 +187,14 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue | Unapplied:
     return await _change(call, asked, build_change(call, wanted))
 
 
-@endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409), has_forecast=True)
+@endpoint(
+    DELETE(*_paths()),
+    access="permission",
+    response=ChangedValue,
+    statuses=(404, 409),
+    has_forecast=True,
+    recall=_recall,
+)
 async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue | Unapplied:
     """Remove a value that no configuration refers to. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
@@ -212,7 +228,7 @@ async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> Chan
         applied = await apply_checked(call, command, skips_unchanged=skips_unchanged)
     if isinstance(applied, Findings) and not is_forecast(request):
         is_unchanged = asked.is_dry_run and applied.is_unchanged
-        return ChangedValue(None, users, users_count, meetings=applied.meetings, is_unchanged=is_unchanged)
+        return ChangedValue(None, users, users_count, None, applied.meetings, is_unchanged, applied.protection)
     if isinstance(applied, Unapplied):
         return applied
     return ChangedValue(applied.id, users, users_count, change_id=applied.change_id)

@@ -1,0 +1,50 @@
+"""The outermost command of a write: it makes sure that what was checked is what is committed, and only once."""
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.domain.releases import CHECKS_IN_THE_LOG
+from nacos_core.features.changes.review.edits import ReviewCommand
+from nacos_core.features.changes.review.revisions import OtherChanges, Resources, Revisions, holds
+from nacos_core.features.changes.review.state import Reviews
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.replication.applied_requests import AppliedRequests, RequestId
+from nacos_core.replication.commands import OUTDATED, Command, NotApplied, Parts, RawOutcome, Refusal
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+class Checked(ReviewCommand, frozen=True, tag="write.checked"):
+    """Apply a command, unless its checks are outdated, or another attempt of its request was applied."""
+
+    min_version = CHECKS_IN_THE_LOG
+
+    change: msgspec.Raw
+    revisions: Revisions
+    request: RequestId | None = None
+    forced: tuple[str, ...] = ()
+    """The codes of the objections that its sender has overridden."""
+
+    def parts(self, state: StateMachine) -> Parts:
+        return (state.decode_command(self.change),)
+
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
+        if self.request is not None and state[AppliedRequests].is_repeated(self.request):
+            return Refusal("refused", "another attempt of this request was applied")
+        command: Command = state.decode_command(self.change)
+        resources = Resources().add(state, command)
+        if not holds(state, self.revisions, resources):
+            return OUTDATED
+        outcome = state[Reviews].apply_unless_protected(command, index, now_ms)
+        if not isinstance(outcome, NotApplied):
+            state[OtherChanges].count += resources.has_others
+            if self.forced:
+                state[ChangeStore].note(forced=self.forced)
+            if self.request is not None:
+                state[AppliedRequests].note(self.request, outcome)
+        return outcome
+
+
+COMMANDS: Final = (Checked,)
