@@ -84,7 +84,8 @@ async def load(
             raise
         # Servers accept publishing to any namespace, but importing only into namespaces that were created.
         unknown = [] if remote.has_confirmed("unknown-namespace") else await Places(remote).object_to_namespace()
-        await remote.settle([*unknown, *object_to_omissions(unpacked), *await _object_to_contents(remote, unpacked)])
+        of_contents = await _object_to_contents(remote, unpacked) if unknown else []
+        await remote.settle([*unknown, *object_to_omissions(unpacked), *of_contents])
         await Namespaces(remote).create(remote.namespace)
         warn(f"namespace {remote.namespace} did not exist, and was created")
         found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)

@@ -183,6 +183,12 @@ def test_second_registration_has_an_objection(team: Team) -> None:
     assert foresee(team.add("eve", prod="r"), "POST", "/nacos/v3/admin/ns/instance", **INSTANCE).status == 403
 
 
+def test_disabling_the_last_serving_instance_has_an_objection(team: Team) -> None:
+    team.admin.do("POST", "/nacos/v3/admin/ns/instance", **INSTANCE)
+    forecast = foresee(team.admin, "PUT", "/nacos/v3/admin/ns/instance", **INSTANCE, enabled="false").json["data"]
+    assert [each["code"] for each in forecast["objections"]] == ["cuts-off"]
+
+
 def test_refusals_of_forms_have_codes(team: Team) -> None:
     def find_reason(user: User, path: str, **fields: object) -> tuple[str, str | None]:
         headers = {"accessToken": user.token, "Nacos-Error": "1"}
