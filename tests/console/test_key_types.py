@@ -131,7 +131,7 @@ def test_items_follow_a_list_that_a_colleague_changes(node: NodeProcess, open_vi
 
 def test_lost_digits_are_asked_and_the_text_is_offered(node: NodeProcess, open_view: OpenView) -> None:
     page, namespace = open_keys(node, open_view, CONTENT)
-    page.get_by_label("Value of ratio").fill("1.10")
+    page.get_by_label("Value of ratio").fill("0.12345678901234567891")
     expect(review(page)).to_contain_text("will read ratio as a number with other digits")
     expect(button(page, "Cancel")).to_be_focused()
     expect(button(page, "Publish")).to_have_count(0)
@@ -139,7 +139,7 @@ def test_lost_digits_are_asked_and_the_text_is_offered(node: NodeProcess, open_v
     button(page, "Store as text").press("Enter")
     expect(page.get_by_role("region", name="Difference")).to_be_focused()
     assert published(node, namespace, "a.yaml")["content"] == CONTENT
-    assert yaml.safe_load(finish(page, node, namespace))["ratio"] == "1.10"
+    assert yaml.safe_load(finish(page, node, namespace))["ratio"] == "0.12345678901234567891"
 
 
 def test_change_of_a_type_is_asked_in_chinese(node: NodeProcess, open_view: OpenView) -> None:
