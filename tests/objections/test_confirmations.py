@@ -6,7 +6,10 @@ from functools import partial
 import pytest
 
 import nacos_core
+from nacos_core.errors import Busy
 from nacos_core.features.config.api import copies
+from nacos_core.features.config.tasks.verdicts import Verdicts
+from nacos_core.formats.validation.schema import SLOW_BYTES_MAX
 from objections.tables import BROKEN, KEYS, LONG_BROKEN, MAVEN, REFERRING, TOMORROW
 from support import stopped
 from support.commands import Commands
@@ -229,3 +232,26 @@ def test_import_creates_a_namespace_only_after_a_confirmation(server, tmp_path):
         assert codes_of(lambda: client.config.import_archive(broken)) == ["invalid-syntax", "unknown-namespace"]
         assert [each.id for each in client.namespaces.list()] == ["public"]
         assert client.config.import_archive(archive, force=True).state == "done"
+
+
+def test_client_repeats_a_write_while_the_server_is_busy(client, monkeypatch):
+    find, refusals = Verdicts.find, [Busy("too many contents wait")] * 2
+
+    async def refuse_first(*arguments):
+        if refusals:
+            raise refusals.pop()
+        return await find(*arguments)
+
+    monkeypatch.setattr(Verdicts, "find", refuse_first)
+    assert client.config.set("a.yaml", "pool: 5\n", schema=POOL).state == "done"
+    refusals += [Busy("too many contents wait")] * 2
+    client.config.publish("a.yaml", "pool: 6\n")
+    assert (refusals, client.config.get("a.yaml").content) == ([], "pool: 6\n")
+
+
+def test_yaml_beyond_the_limit_is_not_taken_for_valid(client, tmp_path):
+    content = "a: 1\n" + "#" * SLOW_BYTES_MAX
+    assert codes_of(lambda: client.config.set("a.yaml", content)) == ["invalid-syntax"]
+    (tmp_path / "configs").mkdir()
+    (tmp_path / "configs/a.yaml").write_text(content)
+    assert "the limit for yaml is 3145728" in client.config.plan(tmp_path).errors[0]

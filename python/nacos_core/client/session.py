@@ -33,7 +33,7 @@ from nacos_core.common.back_off import lengthen
 from nacos_core.common.names import ERROR_HEADER, REQUEST_ID_HEADER, REQUEST_IDS_ABILITY, RETRY_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
 from nacos_core.common.wording import PYTHON, Reader
-from nacos_core.errors import MemberWasPaused, OutcomeUnknown
+from nacos_core.errors import Busy, MemberWasPaused, OutcomeUnknown
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.remote import Remote
@@ -63,8 +63,9 @@ NO_HANDLER: Final = 302
 _FORBIDDEN: Final = 403
 _OK: Final = 200
 _ASKS_FOR_KINDS: Final = {ERROR_HEADER: "kind"}
-_AFTER_PAUSE: Final = {"kind": MemberWasPaused.wire_kind}
-"""The data of a refusal by a member that cannot know whether the sender still waits."""
+_BUSY: Final = {"kind": Busy.wire_kind}
+_REPEATED: Final = (_BUSY, {"kind": MemberWasPaused.wire_kind})
+"""The data of the refusals that have no effect, and that the next attempt may not get."""
 _SETUP_TRIES: Final = 20
 _SETUP_PAUSE_SECONDS: Final = 0.05
 _PREVIOUS_COUNT_MAX: Final = 8
@@ -340,6 +341,7 @@ class Session:
         more_headers: Mapping[str, str] | None,
     ) -> Response:
         was_sent = False
+        busy: ServerRefused | None = None
         with anyio.move_on_after(self._timeout_seconds):
             while True:
                 current = at or await self._usable_connection()
@@ -358,14 +360,14 @@ class Session:
                 except _TokenRefused:
                     was_sent = False
                 except ServerRefused as error:
-                    if error.code != _UNKNOWN_TO_REGISTRY and error.data != _AFTER_PAUSE:
+                    if error.code != _UNKNOWN_TO_REGISTRY and error.data not in _REPEATED:
                         raise
-                    was_sent = False
+                    was_sent, busy = False, error if error.data == _BUSY else None
                     await anyio.sleep(_SETUP_PAUSE_SECONDS)
         seconds = f"{self._timeout_seconds:g} s"
         if was_sent:
             raise OutcomeUnknown(f"the server did not respond within {seconds}; the outcome is unknown")
-        raise Unreachable(f"no response to {type} within {seconds}{self._reasons()}")
+        raise busy or Unreachable(f"no response to {type} within {seconds}{self._reasons()}")
 
     def _check_usable(self) -> None:
         if self._is_closed:

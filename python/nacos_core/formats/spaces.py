@@ -50,6 +50,10 @@ def find_cause(error: BaseException, content: str | bytes) -> int:
     named = error.line if isinstance(error, Malformed) else getattr(error, "lineno", 0)  # as ``json`` names it
     lines = list(enumerate(text.split("\n", named)[:named], 1))[-2:]
     number = next((at for at, line in reversed(lines) if has_odd_space(line)), 0)
+    if offset := re.search(r"\(byte (\d+)\)", str(error)):  # of msgspec, which may have read one byte of it
+        data, at = text.encode(errors="replace"), int(offset[1])
+        if has_odd_space(data[max(at - 1, 0) : at + 3].decode(errors="ignore")):
+            number = data.count(b"\n", 0, at) + 1
     if not number and (found := _BETWEEN_TOKENS.search(text)):
         number = text.count("\n", 0, found.end()) + 1
     return number

@@ -10,7 +10,7 @@ import msgspec
 import trio
 
 from nacos_core._core import HttpRequest
-from nacos_core.common.names import ERROR_HEADER
+from nacos_core.common.names import ERROR_HEADER, namespace_of
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.consensus.membership.answers import Answers
 from nacos_core.consensus.membership.topics import Topic
@@ -23,6 +23,7 @@ from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
 from nacos_core.server.context import Context
 from nacos_core.server.forecasts import NO_WRITE, is_forecast
+from nacos_core.server.masking import Masks, has_free_texts
 from nacos_core.server.objections import Doubted
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle, add_details
@@ -62,6 +63,8 @@ class Call(msgspec.Struct, eq=False):
     started_at: float = 0.0
     """When its work in the background began."""
     missing_members: tuple[str, ...] = ()
+    has_revealed: bool = False
+    """The audit log says that its user sees secrets, so the answer gets no further masks."""
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
     attempt: tuple[Attempt, Recall | None] | None = None
@@ -117,7 +120,7 @@ class Call(msgspec.Struct, eq=False):
         if isinstance(outcome, Reply):
             self._send(outcome)
         elif isinstance(outcome, Findings):
-            self._send(self.style.success(outcome.show()))
+            self._send(self.style.success(self._hide(outcome.show())))
         elif isinstance(outcome, Submitted):  # it has the same form in all versions
             cluster = {} if self.draft is None else {"cluster": self.context.cluster.cluster_id}
             self._send(Reply(outcome.status, JSON, failure((outcome.code, outcome.text), outcome.data | cluster)))
@@ -128,12 +131,17 @@ class Call(msgspec.Struct, eq=False):
         elif self.draft is not None and self.draft.is_needless:
             self._send_with_receipt(outcome, self.draft.build([]))
         else:
-            self._send(self.style.success(outcome))
+            self._send(self.style.success(self._hide(outcome)))
+
+    def _hide(self, data: object) -> object:
+        if self.has_revealed or not has_free_texts(data):
+            return data
+        return self.context.own(Masks).hide(data, namespace_of(self.request.parameters.get("namespaceId", "")))
 
     def _send_with_receipt(self, outcome: object, receipt: Receipt) -> None:
         """Answer in the form of version 3, because that of version 1 has no place for a receipt."""
         receipt.cluster = self.context.cluster.cluster_id
-        data = outcome.data if isinstance(outcome, RestResult) else outcome
+        data = self._hide(outcome.data if isinstance(outcome, RestResult) else outcome)
         self._send(Reply(200, JSON, to_json({"code": 0, "message": "success", "data": data, "change": receipt})))
 
     def fail(self, error: Exception) -> None:
@@ -182,6 +190,7 @@ class Call(msgspec.Struct, eq=False):
 
     def note(self, action: str, object: str, detail: str = "", change: str = "") -> None:
         """Record an operation that needs no command in the audit log."""
+        self.has_revealed |= action.endswith(".reveal")
         self.context.note(self.request, action, object, detail, change)
 
     def start(self, work: Callable[[], Awaitable[object]], *, is_waiting: bool = False) -> Deferred:

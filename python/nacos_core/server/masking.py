@@ -16,31 +16,50 @@ from nacos_core.formats.masking.prose import hide_prose
 _FREE_TEXTS: Final = frozenset({"message", "comment", "reason", "detail"})
 _NAMESPACES: Final = ("namespace", "namespace_id", "namespaces")
 
-type FindKnown = Callable[[str], Collection[str]]
-"""Returns the texts of the named secrets of a namespace."""
+type _FindKnown = Callable[[tuple[str, ...]], frozenset[str]]
 
 
-def hide_free_texts[T](answer: T, find_known: FindKnown, namespaces: Collection[str]) -> T:
-    """Return an answer with masks in its free texts. Its parts may be shared, so changed ones are copies.
+class Masks:
+    """The masking of one node.
 
     Args:
-        namespaces: those of the request. A part with namespaces of its own replaces them.
+        find_known: returns the texts of the named secrets of a namespace.
     """
-    if isinstance(answer, list) and answer and isinstance(answer[0], msgspec.Struct) and _list_fields(type(answer[0])):
-        return [hide_free_texts(each, find_known, namespaces) for each in answer]  # type: ignore[return-value]
-    if not isinstance(answer, msgspec.Struct) or not (names := _list_fields(type(answer))):
+
+    def __init__(self, find_known: Callable[[str], Collection[str]]) -> None:
+        self._find_known = find_known
+
+    def hide(self, answer: object, namespace: str) -> object:
+        """Return an answer with masks. Each part gets those of its own namespaces, or else those of ``namespace``."""
+        find_known = cache(lambda namespaces: frozenset().union(*map(self._find_known, namespaces)))
+        return _hide(answer, (namespace,), find_known)
+
+
+def _hide(answer: object, namespaces: tuple[str, ...], find_known: _FindKnown) -> object:
+    """Parts of an answer may be shared, so this returns copies."""
+    if not has_free_texts(answer):
         return answer
-    own = next(filter(None, (getattr(answer, each, None) for each in _NAMESPACES)), None)
-    if isinstance(own, str) or (isinstance(own, list | tuple) and isinstance(own[0], str)):
-        namespaces = [own] if isinstance(own, str) else own
+    if isinstance(answer, list):
+        return [_hide(each, namespaces, find_known) for each in answer]
+    assert isinstance(answer, msgspec.Struct), "only they have fields"
+    match next(filter(None, (getattr(answer, each, None) for each in _NAMESPACES)), None):
+        case str() as own:
+            namespaces = (own,)
+        case [str(), *_] as several:
+            namespaces = tuple(several)
     changed: dict[str, object] = {}
-    for name in names:
-        value = getattr(answer, name)
-        if not isinstance(value, str):
-            changed[name] = hide_free_texts(value, find_known, namespaces)
+    for name in _list_fields(type(answer)):
+        if not isinstance(value := getattr(answer, name), str):
+            changed[name] = _hide(value, namespaces, find_known)
         elif value and name in _FREE_TEXTS:
-            changed[name] = hide_prose(value, frozenset().union(*map(find_known, namespaces)))
+            changed[name] = hide_prose(value, find_known(namespaces))
     return msgspec.structs.replace(answer, **changed)
+
+
+def has_free_texts(answer: object) -> bool:
+    """Return whether the type of an answer, or of its items, can contain any."""
+    first = answer[0] if isinstance(answer, list) and answer else answer
+    return isinstance(first, msgspec.Struct) and bool(_list_fields(type(first)))
 
 
 @cache

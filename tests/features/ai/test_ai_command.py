@@ -200,3 +200,18 @@ def test_names_and_texts_are_utf_8_in_an_ascii_locale(server: nacos_core.testing
     assert "第一版" in run("show skill pdf")
     assert "in 副本" in run("get skill pdf --file 说明/é.md --output 副本")
     assert (tmp_path / on_disk("副本/说明/é.md")).read_bytes() == b"sent"
+
+
+def test_diff_masks_the_keys_of_a_server_unless_asked(run: Run, tmp_path: Path) -> None:
+    for number in (1, 2):
+        headers = [
+            {"name": "Authorization", "value": f"Bearer sk-horse{number}"},
+            {"name": "X-Shop", "value": f"horse {number}", "isSecret": True},
+        ]
+        remote = {"type": "sse", "url": "http://127.0.0.1:1/sse", "headers": headers}
+        document = {"name": "io.example/shop", "version": f"{number}.0.0", "description": "d", "remotes": [remote]}
+        (tmp_path / "server.json").write_text(json.dumps(document))
+        run("publish mcp server.json")
+    masked = run("diff mcp io.example/shop 1.0.0")
+    assert (masked.count("****** (changed)") >= 2, "horse" in masked) == (True, False)
+    assert "sk-horse2" in run("diff mcp io.example/shop 1.0.0 --reveal")

@@ -560,3 +560,11 @@ def test_test_of_a_chat_needs_its_confirmation(start, receiver, format) -> None:
         assert "not the confirmation" in call(cluster, "POST", "/test", name="a").json["data"]["error"]
         receiver.body = CONFIRMATIONS[format]
         assert call(cluster, "POST", "/test", name="a").json["data"]["error"] == ""
+
+
+def test_password_in_a_reason_is_masked(start, receiver) -> None:
+    with start(1) as cluster, cluster.client(request_timeout_seconds=PATIENCE_S) as client:
+        add(cluster, receiver.url, events="config")
+        client.config.set("db.yaml", "size: 1\n", message="use redis://:horse-7@cache")
+        (request,) = wait_for(cluster, receiver, 1)
+    assert (request.body.count(b"redis://:******@cache"), b"horse" in request.body) == (2, False)

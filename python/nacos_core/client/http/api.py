@@ -19,7 +19,7 @@ import anyio
 from nacos_core import limits
 from nacos_core.client.administration.notes import warn_of_old_data
 from nacos_core.client.errors import AccessDenied, ClientClosed, NoSuchRoute, NotFound, Unreachable
-from nacos_core.client.http.confirmation import PREPARATION, Declined, Unconfirmed, needs_confirmation
+from nacos_core.client.http.confirmation import PREPARATION, Declined, StillChecking, Unconfirmed, needs_confirmation
 from nacos_core.client.http.connections import HttpClient
 from nacos_core.client.http.dialects import V3, Dialect
 from nacos_core.client.http.location import AGENT, identify, is_before, locate
@@ -257,7 +257,7 @@ class AdminApi:
         return False
 
     async def _send_logged_in(self, request: Request, read_body: ReadBody | None) -> Any:
-        send = partial(self._send_to, read_body=read_body)
+        send = partial(self._send_patiently, read_body=read_body)
         try:
             return await self._deliver(request, send)
         except AccessDenied as error:
@@ -382,6 +382,17 @@ class AdminApi:
             await self._http.send(located, _CHECK._replace(silence_seconds=seconds))
             return
         raise HttpFailure("timed out", is_timeout=True)
+
+    async def _send_patiently(self, server: ServerAddress, request: Request, read_body: ReadBody | None) -> Any:
+        """Send a request again while the server is busy with its checks, until the timeout."""
+        deadline = anyio.current_time() + self.timeout_seconds
+        while True:
+            try:
+                return await self._send_to(server, request, read_body)
+            except StillChecking:
+                if anyio.current_time() >= deadline:
+                    raise
+            await anyio.sleep(_ROUND_PAUSE_SECONDS)
 
     async def _send_to(self, server: ServerAddress, request: Request, read_body: ReadBody | None) -> Any:
         located, headers = await self._prepare(server)

@@ -31,6 +31,10 @@ class Unconfirmed(Declined):
     """No leader has confirmed the data of a member."""
 
 
+class StillChecking(ServerRefused):
+    """A member has no result of its checks yet, and has written nothing. The same member should get a retry."""
+
+
 def needs_confirmation(path: str) -> bool:
     """Return whether a path reads or changes the data of the log."""
     return path.startswith(_STORED_DATA) and path not in _OF_ONE_MEMBER

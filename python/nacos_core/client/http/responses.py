@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused, Unreachable, read_message, refine
-from nacos_core.client.http.confirmation import Declined, Unconfirmed
+from nacos_core.client.http.confirmation import Declined, StillChecking, Unconfirmed
 from nacos_core.client.http.requests import Request
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls
 from nacos_core.client.servers import ServerAddress
 from nacos_core.common.names import ERROR_HEADER, UNCONFIRMED_KIND
 from nacos_core.common.partial_writes import PartlyWritten
-from nacos_core.errors import MemberWasPaused, OutcomeUnknown, for_python
+from nacos_core.errors import Busy, MemberWasPaused, OutcomeUnknown, for_python
 
 if TYPE_CHECKING:
     from nacos_core.client.http.exchange import Response
@@ -47,6 +47,8 @@ def read_response(server: ServerAddress, request: Request, response: Response, o
         kind = response.headers.get(ERROR_HEADER.lower())
         if kind == UNCONFIRMED_KIND:
             raise Unconfirmed(error, error.code) from None
+        if kind == Busy.wire_kind and not request.is_retry:
+            raise StillChecking(error, error.code) from None
         is_harmless = request.only_reads or request.is_retry or kind == MemberWasPaused.wire_kind
         if response.status == 503 and (is_harmless or _is_before_handler(response.body)):
             raise Declined(error, error.code, error.data) from None

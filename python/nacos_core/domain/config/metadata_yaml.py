@@ -111,6 +111,7 @@ def _read_items(events: Iterator[yaml.Event], count_max: int) -> list[dict[str, 
     if not isinstance(event := next(events), yaml.MappingStartEvent) or scalar_in(event := next(events)) != "metadata":
         raise _unexpected(event, "'metadata:'")
     if isinstance(event := next(events), yaml.ScalarEvent) and scalar_in(event) is None:
+        _check_spaces(next(events), is_key=True)
         return []
     if not isinstance(event, yaml.SequenceStartEvent):
         raise _unexpected(event, "a list of items")

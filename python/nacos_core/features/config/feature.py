@@ -55,8 +55,10 @@ from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard, may_be_template
 from nacos_core.features.config.transactions import Transaction
+from nacos_core.features.values.state import Values
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.masking import Masks
 from nacos_core.server.metrics import Family, single
 from nacos_core.server.steps import Step, always, is_not_plain, one_by_one
 
@@ -70,6 +72,7 @@ def _open(host: Host) -> None:
     host.keep_running("schemas", host.keep(Verdicts(host.open_process)).run)
     context.standing.sources.append(host.keep(Violations(context)).list_troubles)
     host.keep(Comparer())
+    host.keep(Masks(context.state[Values].secret_texts))
     host.keep(OriginKeeper(host))
 
 

@@ -5,18 +5,20 @@ shapes that give a secret away anywhere.
 """
 
 import re
-from collections.abc import Collection, Iterator
-from functools import lru_cache
+from collections.abc import Callable, Collection, Iterator
+from functools import lru_cache, partial
 from typing import Final
 
 from nacos_core.common.patterns import compile_later
-from nacos_core.formats.masking.effort import CACHED_COUNT, spend
+from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.known_texts import Span, find_known
 from nacos_core.formats.masking.secret_names import Role, find_random, find_role, is_secret, is_secret_name
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_shapes
 
 MASK: Final = "******"
 """Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""
+_SETS_COUNT: Final = 8
+_TEXTS_COUNT: Final = 512
 _LEAD_CHARACTERS: Final = 400
 """How far before a secret the start of its comment is sought."""
 
@@ -39,11 +41,16 @@ _has_markup = re.compile(r"[<>{\[\"]|\*/|(?<!\w)'").search
 
 def hide_prose(text: str, known: Collection[str] = ()) -> str:
     """Return a text for people with ``MASK`` instead of each secret. ``known`` has the texts of named secrets."""
-    return _hide(text, frozenset(known)) if text else text
+    return _prepare(frozenset(known))(text) if text else text
 
 
-@lru_cache(CACHED_COUNT)  # lists repeat their reasons, and are asked for again and again
-def _hide(text: str, known: frozenset[str]) -> str:
+@lru_cache(_SETS_COUNT)
+def _prepare(known: frozenset[str]) -> Callable[[str], str]:
+    """Return a function that remembers its results, because lists repeat their reasons and are asked for often."""
+    return lru_cache(_TEXTS_COUNT)(partial(_hide, known))
+
+
+def _hide(known: frozenset[str], text: str) -> str:
     parts, at = list[str](), 0
     for start, end in sorted([*find_in_prose(text), *find_known(text, known)]):
         if start >= at:

@@ -195,3 +195,11 @@ def test_instance_entries_name_the_service_address_and_change(node: NodeProcess,
         "10.0.0.7:80 weight=2",
         "instance.update 10.0.0.7:80 cluster=DEFAULT enabled=false",
     }
+
+
+def test_password_in_a_reason_does_not_reach_the_file(node: NodeProcess, accounts: Accounts) -> None:
+    form = {"name": "pool", "value": "5", "changeMessage": f"use redis://:{SECRET}@cache"}
+    answer = call_http(node.port, "POST", f"{CONSOLE}/cs/value", form=form, headers={"accessToken": accounts.token})
+    assert answer.status == 200
+    assert "redis://:******@cache" in json.dumps(search(accounts))
+    assert SECRET not in (node.data / "audit.jsonl").read_text()
