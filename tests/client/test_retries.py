@@ -62,11 +62,13 @@ def test_retry_names_the_one_change_of_its_first_attempt(name, is_reply_kept, tm
         assert listed == [(made.id, made.state), ("change-1", "done")]
 
 
-def test_retried_publication_does_not_overwrite_a_later_one():
+@pytest.mark.parametrize("is_plain", [True, False])
+def test_retried_publication_does_not_overwrite_a_later_one(is_plain):
     with stopped.server() as server, server.client() as other, through_proxy(lambda: server) as (proxy, client):
         md5 = client.config.publish("a", "1")
         proxy.lose_next(lambda: other.config.publish("a", "later"))
-        client.config.publish("a", "2", cas_md5=md5)
+        client.config.publish("a", "2", cas_md5="" if is_plain else md5)
+        assert other.config.get("a").content == "later"
         proxy.lose_next(lambda: other.config.publish("a", "latest"))
         client.config.remove("a")
         assert (proxy.lost_count, other.config.get("a").content) == (2, "latest")
@@ -113,6 +115,15 @@ def publish(server, content, id):
 def test_other_request_with_the_same_id_is_applied():
     with stopped.server() as server:
         assert [publish(server, content, "same") for content in "121"] == ["change-1", "change-2", "change-1"]
+
+
+def test_repeated_publication_without_a_receipt_is_applied_once():
+    with stopped.server() as server, server.client() as client:
+        for id in "121":
+            form = {"dataId": "a", "group": "DEFAULT_GROUP", "content": id}
+            url = f"http://{server.address}/nacos/v1/cs/configs"
+            assert httpx.post(url, data=form, headers={"Nacos-Request-Id": id}).text == "true"
+        assert client.config.get("a").content == "2"
 
 
 def test_only_the_latest_requests_are_remembered(monkeypatch):

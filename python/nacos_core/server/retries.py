@@ -53,13 +53,9 @@ class Retries:
     def begin(self, request: HttpRequest | GrpcRequest, action: str) -> Attempt:
         """Return the attempt of a request that has an id. It lasts as long as the caller holds it.
 
-        Args:
-            action: a name that no other attempt has.
+        See ``identify``.
         """
-        # Another user cannot fetch the answer, and another request with the same id is not dropped.
-        asked: object = request.type if isinstance(request, GrpcRequest) else _describe(request)
-        key = _digest((request.user, request.headers[REQUEST_ID_HEADER], asked))
-        attempt = self._attempts[request] = Attempt(key, _digest(action)[:16])
+        attempt = self._attempts[request] = identify(request, action)
         return attempt
 
     def find(self, request: HttpRequest | GrpcRequest | None) -> Attempt | None:
@@ -97,6 +93,13 @@ class Retries:
         if (reply := self._replies.get(name)) is not None:
             return reply.status, list(reply.headers), reply.body
         return _UNANSWERED if any(each.name == name for each in self._attempts.values()) else None
+
+
+def identify(request: HttpRequest | GrpcRequest, action: str) -> Attempt:
+    """Return the attempt of a request that has an id. ``action`` is a name that no other attempt has."""
+    # Another user cannot fetch the answer, and another request with the same id is not dropped.
+    asked: object = request.type if isinstance(request, GrpcRequest) else _describe(request)
+    return Attempt(_digest((request.user, request.headers[REQUEST_ID_HEADER], asked)), _digest(action)[:16])
 
 
 def _describe(request: HttpRequest) -> object:

@@ -242,7 +242,7 @@ class Batch(msgspec.Struct, eq=False):
 
     publications: Publications
     entries: list[bytes]
-    """Their encoded commands."""
+    """Their entries for the log."""
     completes: list[Complete]
     """See ``Write.complete``."""
     is_of_own_writer: bool = False
@@ -263,7 +263,7 @@ class Step(msgspec.Struct, frozen=True):
     check: Callable[[Sequence[Write]], Iterable[Pause] | None]
     """Gets the writes of a request that it concerns, at least one. It raises a ``NacosCoreError`` to refuse all."""
     take_batch: Callable[[Batch], bool] | None = None
-    """For a step that only counts or observes: does that for a batch that it concerns, or returns False."""
+    """For a step that only counts, wraps or observes: does that for a batch that it concerns, or returns False."""
 
 
 def always(pending: Write | Batch) -> bool:

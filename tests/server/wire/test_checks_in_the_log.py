@@ -37,7 +37,7 @@ def between(monkeypatch):
         append(self, write)
 
     def propose_later(self, batch):
-        if not (batch.is_of_own_writer or batch.publications.has_header("nacos-request-id")):
+        if not batch.is_of_own_writer:
             overtake(self)
         return propose_batch(self, batch)
 

@@ -73,7 +73,7 @@ def _watch(recorder: Recorder, state: StateMachine, write: Write) -> None:
 
 
 def _watch_batch(recorder: Recorder, state: StateMachine, batch: Batch) -> bool:
-    for number, entry in enumerate(batch.entries):
+    for number, entry in enumerate(batch.publications.commands()):
         request, command = batch.publications.request(number), state.decode_command(entry)
         batch.completes[number] = _add_record(recorder, request, command, batch.completes[number])
     return True

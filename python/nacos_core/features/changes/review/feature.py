@@ -35,7 +35,7 @@ def _steps(host: Host) -> Iterator[Step]:
     context = host.context
     forecaster = context.own(Forecaster)
     envelopes = Envelopes(context)
-    yield Step("admission", envelopes.concerns, envelopes.check)
+    yield Step("admission", envelopes.concerns, envelopes.check, envelopes.wrap_batch)
     yield Step("objections", forecaster.concerns, forecaster.check)
     yield Step("validation", is_not_plain, one_by_one(StrictConditions(context.state).check))
     yield Step("validation", is_not_plain, one_by_one(BaseGuard(context.state).check))  # a plain one has no condition

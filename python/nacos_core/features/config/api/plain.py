@@ -8,7 +8,8 @@ validation or traces, takes none. A node without a cluster answers once it has a
 from functools import partial
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
-from nacos_core.errors import CheckOutdated, NacosCoreError
+from nacos_core.common.names import REQUEST_ID_HEADER
+from nacos_core.errors import CheckOutdated, CommandRefused, NacosCoreError
 from nacos_core.features.config.api import changes, grpc
 from nacos_core.formats.content_types import TYPE_ALIASES, TYPES
 from nacos_core.replication.proposals import Result
@@ -40,9 +41,14 @@ def _publish(host: Host, publications: Publications) -> None:
     def answer(number: int, result: Result) -> None:
         if not isinstance(result, NacosCoreError):
             confirm(publications, number)
-        elif isinstance(result, CheckOutdated):  # it has a schema or is encrypted by now, so it is not plain
-            handle(publications.request(number))
-        elif isinstance(request := publications.request(number), GrpcRequest):
+            return
+        request = publications.request(number)
+        # It has a schema or is encrypted by now, or it may be a retry. Its handler knows both cases.
+        if isinstance(result, CheckOutdated) or (
+            type(result) is CommandRefused and REQUEST_ID_HEADER in request.headers
+        ):
+            handle(request)
+        elif isinstance(request, GrpcRequest):
             grpc.refuse_publication(context, request, result)
         else:
             changes.refuse_publication(context, request, result)

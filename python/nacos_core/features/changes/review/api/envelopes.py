@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
+from typing import Final
 
 import msgspec
 
-from nacos_core.common.names import REQUEST_ID_HEADER
+from nacos_core.common.names import REQUEST_ID_HEADER, RETRY_HEADER
 from nacos_core.common.strictness import Strictness
 from nacos_core.domain.releases import CHECKS_IN_THE_LOG
 from nacos_core.features.changes.review.commands.checked import Checked
@@ -23,7 +24,11 @@ from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import may_view
 from nacos_core.server.context import Context
 from nacos_core.server.forecasts import read_seen
+from nacos_core.server.retries import identify
 from nacos_core.server.steps import Batch, Write
+
+_OF_PLAIN: Final = Revisions("")
+"""The configuration has no schema, and is neither encrypted nor a template."""
 
 
 class Envelopes:
@@ -55,6 +60,19 @@ class Envelopes:
             for key in Resources().add(self._state, write.command).keys:
                 reading.add(key)
                 yield
+
+    def wrap_batch(self, batch: Batch) -> bool:
+        """Give the publications of our own clients their request ids. Retries go to their handler."""
+        publications = batch.publications
+        if publications.has_header(RETRY_HEADER):
+            return False
+        if self._state[VersionState].used >= CHECKS_IN_THE_LOG:
+            for number, entry in enumerate(batch.entries):
+                if REQUEST_ID_HEADER in (request := publications.request(number)).headers:
+                    attempt = identify(request, self._context.name_action())
+                    id = RequestId(attempt.key, attempt.name, is_whole=True, state="done", names_change=False)
+                    batch.entries[number] = encode(Checked(msgspec.Raw(entry), _OF_PLAIN, id))
+        return True
 
     def _wrap(self, reading: Reading, write: Write, command: Command, *, is_own: bool, is_bound: bool) -> Command:
         if self._state[VersionState].used < CHECKS_IN_THE_LOG:
