@@ -7,7 +7,11 @@ import httpx
 import pytest
 
 import nacos_core
+from nacos_core.features.changes.review.api import envelopes
+from nacos_core.features.cluster.members.api import state
 from nacos_core.replication import applied_requests
+from nacos_core.replication.versions import VERSION
+from nacos_core.server import grpc_endpoint
 from nacos_core.server.retries import Retries
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
@@ -104,6 +108,18 @@ def test_retry_gets_the_secret_of_a_token_or_says_that_it_is_lost(monkeypatch):
         with pytest.raises(nacos_core.OutcomeUnknown, match="was applied, but no member has its answer"):
             client.tokens.create("other", role="ROLE_READ_ALL", days=1)
         assert proxy.lost_count == 2
+
+
+@pytest.mark.parametrize("name", ["set", "key"])
+def test_nothing_is_retried_until_the_upgrade_is_finished(name, tmp_path, monkeypatch):
+    for module in (state, grpc_endpoint, envelopes):
+        monkeypatch.setattr(module, "CHECKS_IN_THE_LOG", VERSION + 1)
+    with stopped.server() as server, server.client() as other, through_proxy(lambda: server) as (proxy, client):
+        client.config.set("a.yaml", "pool: 1\nlevel: 1\n")
+        proxy.lose_next(lambda: other.config.publish("a.yaml", "pool: 3\n"))
+        with pytest.raises(nacos_core.OutcomeUnknown):
+            WRITES[name](client, tmp_path)
+        assert other.config.get("a.yaml").content == "pool: 3\n"
 
 
 def publish(server, content, id):

@@ -106,6 +106,14 @@ def test_new_template_with_a_schema_refuses_a_value(client, between):
     assert client.config.get(NAME).content == "pool: 1\n"
 
 
+def test_schema_that_comes_first_refuses_the_renewal_of_a_schedule(client, between):
+    planned = client.config.set(NAME, "pool: -1\nlevel: 1\n", at=datetime.now(UTC) + timedelta(days=1))
+    client.config.publish(NAME, "pool: 2\n")
+    between.append(publication("pool: 3\n", schema=SCHEMA))
+    with pytest.raises(nacos_core.ServerRefused, match="schema"):
+        client.changes.renew(planned)
+
+
 def test_fault_that_was_fixed_meanwhile_is_new_again(client, between):
     client.config.publish(NAME, BROKEN)
     between.append(publication("pool: 1\nlevel: 1\n"))

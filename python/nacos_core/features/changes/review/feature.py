@@ -5,7 +5,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core.common.names import REQUEST_IDS_ABILITY
-from nacos_core.features.changes.review.api import dry_runs, protections, requests, resuming
+from nacos_core.features.changes.review.api import dry_runs, protections, renewals, requests, resuming
 from nacos_core.features.changes.review.api.base_guard import BaseGuard
 from nacos_core.features.changes.review.api.conditions import StrictConditions
 from nacos_core.features.changes.review.api.envelopes import Envelopes
@@ -39,6 +39,7 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("objections", forecaster.concerns, forecaster.check)
     yield Step("validation", is_not_plain, one_by_one(StrictConditions(context.state).check))
     yield Step("validation", is_not_plain, one_by_one(BaseGuard(context.state).check))  # a plain one has no condition
+    yield Step("validation", renewals.is_renewal, partial(renewals.check_renewal, context))
     yield Step("validation", dry_runs.is_direct_dry_run, partial(dry_runs.refuse_as_members, context.state))
     gate = ReviewGate(context)
     yield Step("review", gate.concerns, gate.check)

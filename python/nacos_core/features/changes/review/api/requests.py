@@ -170,8 +170,6 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
     if asked.renews:
         commands = context.state[Reviews].decode(request)
         await check_references(context, call.request, commands)
-        if refusal := (await context.writes.dry_run(commands, None)).refusal:
-            raise refusal
         await _check_rollbacks(call, request, commands)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
