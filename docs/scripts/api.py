@@ -267,7 +267,10 @@ def of_class(entry: Entry) -> list[str]:
     """Describe a class: its attributes, then its methods in the order of the source."""
     bases = [base for base in reversed(entry.value.__mro__) if base.__module__.startswith("nacos_core")]
     lines = of(entry) if entry.is_created else documentation(entry.value)
-    rows = [row for base in bases for name, row in attributes(base).items() if name not in entry.hidden]
+    by_name: dict[str, str] = {}
+    for base in bases:
+        by_name |= {name: row for name, row in attributes(base).items() if name not in by_name}
+    rows = [row for name, row in by_name.items() if name not in entry.hidden]
     if rows:
         lines += ["", "| Attribute | Type | |", "|---|---|---|", *rows]
     for name in dict.fromkeys(name for base in bases for name in vars(base)):

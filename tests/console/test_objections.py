@@ -6,6 +6,9 @@ from console.conftest import accessibility_errors
 from console.test_configs import publish, published
 from console.test_publishing import buttons
 from console.test_values import append_and_review
+from nacos_core.common.wording import Parameter, action
+from nacos_core.errors import ConfigRefused
+from nacos_core.server.response_styles import add_details, style_of
 from support.wire import phrases
 
 
@@ -42,3 +45,17 @@ def test_reference_is_objected_to_while_the_switch_is_off(node, open_view):
     page.get_by_role("button", name="Publish anyway").click()
     expect(dialog).to_have_count(0)
     assert stored() == "port: 1\nhost: ${{ db.host }}"
+
+
+def test_refusal_without_a_sentence_names_the_field_and_the_page(node, open_view):
+    page = open_view("")
+    error = ConfigRefused(t"repeat it with {Parameter('values', False)}, or run {action('changes undo', 'change-7')}")
+    reply = add_details(style_of("/nacos/v3/").failure(error, "", 0), error)
+    page.route("**/console/forecast/**", lambda route: route.fulfill(status=reply.status, body=reply.body))
+    publish(node, namespace := phrases.unique("objections"), "a.yaml", "port: 1\n")
+    page.goto(f"http://{node.address}/nacos/ui/config?namespace={namespace}&group=G&name=a.yaml")
+    append_and_review(page, "host: a")
+    expect(page.get_by_role("alert")).to_contain_text(
+        "repeat it with “Fill in values” switched off, or run “Take back” on the page of change-7"
+    )
+    page.unroute_all()

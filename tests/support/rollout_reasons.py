@@ -30,7 +30,7 @@ def check_translated(reason: StoredReason) -> None:
 def check_answer(answer: dict) -> None:
     """Check the reason in an answer of the API, and that its codes are those of its text."""
     check_translated(answer["reason"])
-    assert answer["reasonParts"] == msgspec.to_builtins(list_parts(answer["reason"]))
+    assert answer["reasonParts"] == msgspec.json.decode(msgspec.json.encode(list_parts(answer["reason"])))
 
 
 def check_stored(rollouts: Rollouts) -> None:

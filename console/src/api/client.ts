@@ -2,6 +2,7 @@
 
 import type { paths } from "../../build/api";
 import { mounted } from "../mount";
+import { type Diagnostic, isDiagnostic, say } from "./diagnostics";
 import { type Reason, readReason, wordReason } from "./reasons";
 import { t } from "./texts";
 
@@ -158,15 +159,16 @@ async function send(method: string, path: string, init: RequestInit = {}, isRead
   if (response.status === SUBMITTED) {
     const { code, message, data } = await response.json();
     noteReceipt(data);
-    throw new ApiError(response.status, code, message, data.id);
+    throw new ApiError(response.status, code, isDiagnostic(data.diagnostic) ? say(data.diagnostic) : message, data.id);
   }
   if (response.ok) return response;
   if (response.headers.get("Nacos-Error") === "busy" && Date.now() - since < BUSY_PATIENCE_MS) {
     await new Promise((resolve) => setTimeout(resolve, BUSY_PAUSE_MS));
     return send(method, path, init, isRead, since);
   }
-  const { code, message } = explain(await response.text());
-  const error = new ApiError(response.status, code, message || t("status", { status: response.status }), 0, readReason(response, code, message));
+  const { code, message, diagnostic } = explain(await response.text());
+  const reason = readReason(response, code, message, diagnostic);
+  const error = new ApiError(response.status, code, message || t("status", { status: response.status }), 0, reason);
   if (!error.isLoginNeeded) throw error;
   if (login.token() === token) {
     const nextLogin = login.expired();
@@ -180,9 +182,10 @@ async function send(method: string, path: string, init: RequestInit = {}, isRead
 const REFUSED = /^Code: 403, Message: authorization failed! /;
 
 /** Return code and message of an error: a result, an error page, or a text. */
-function explain(text: string): { code: number; message: string } {
+function explain(text: string): { code: number; message: string; diagnostic?: Diagnostic } {
   try {
-    const { code = 0, message = "", data } = JSON.parse(text);
+    const { code = 0, message = "", data, diagnostic } = JSON.parse(text);
+    if (isDiagnostic(diagnostic)) return { code, message: say(diagnostic).replace(REFUSED, ""), diagnostic };
     // The data of a result says more than its message, which only names the code.
     const detail = data?.detail ?? data;
     return { code, message: (typeof detail === "string" && detail ? detail : message).replace(REFUSED, "") };

@@ -1,7 +1,6 @@
 /** The diagnostics of the node. Their sentences name parameters and actions as data, and this is their reader. */
 
 import { type Text, translate } from "../texts";
-import { fields, isText, listOf, mapOf, optional } from "./shapes";
 
 interface Parameter {
   kind: "parameter";
@@ -30,15 +29,15 @@ export interface Diagnostic {
   remedyParts?: Part[] | null;
 }
 
-// These are functions, because `shapes.ts` imports this module through `client.ts`.
+const isText = (value: unknown) => typeof value === "string";
+
 function isPart(value: unknown): value is Part {
-  return isText(value) || fields({ kind: isText, name: optional(isText), command: optional(isText) })(value);
+  return isText(value) || (value instanceof Object && "kind" in value);
 }
 
+/** The client reads errors with this, so it cannot use `shapes.ts`, which raises them. */
 export function isDiagnostic(value: unknown): value is Diagnostic {
-  const parts = optional(listOf(isPart));
-  const texts = { code: isText, text: isText, remedy: optional(isText), item: optional(isText) };
-  return fields({ ...texts, arguments: optional(mapOf(isText)), textParts: parts, remedyParts: parts })(value);
+  return value instanceof Object && "code" in value && isText(value.code) && "text" in value && isText(value.text);
 }
 
 /** The fields of the console, by the names of their parameters. A name with a value comes first. */

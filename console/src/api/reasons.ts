@@ -83,8 +83,6 @@ export function toReason({ code, arguments: given }: Diagnostic): Reason {
 /** Return the code and the arguments of a refusal. */
 export function readReason(response: Response, code: number, message: string, diagnostic?: Diagnostic): Reason {
   if (diagnostic && diagnostic.code !== "other") return toReason(diagnostic);
-  const given = response.headers.get("Nacos-Reason");
-  if (given) return Object.fromEntries(new URLSearchParams(given));
   if (`quota-${code}` in REASONS) return { code: `quota-${code}` };
   const [, unfit, empty] = OF_FIELD.exec(message) ?? [];
   const field = FIELDS.find(([pattern]) => pattern.test(unfit ?? empty ?? ""))?.[1];

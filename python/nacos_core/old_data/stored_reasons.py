@@ -52,11 +52,10 @@ def list_parts(stored: StoredReason) -> list[ReasonPart]:
     parts: list[ReasonPart] = []
     for each in read_reason(stored).phrases:
         if each.code != VERBATIM:
-            parts.append(ReasonPart(each.code, dict(each.arguments)))
-        elif parts and parts[-1].code == VERBATIM:
-            parts[-1].arguments["text"] += each.text
+            parts.append(ReasonPart(each.code, each.text, arguments=dict(each.arguments)))
         else:
-            parts.append(ReasonPart(VERBATIM, {"text": each.text}))
+            text = (parts.pop().text if parts and parts[-1].code == VERBATIM else "") + each.text
+            parts.append(ReasonPart(VERBATIM, text, arguments={"text": text}))
     return parts
 
 

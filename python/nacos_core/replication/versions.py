@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.common.wording import Message, action
 from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import ApplyFailed, CommandRefused
 
@@ -23,7 +24,6 @@ VERSION: Final = len(RELEASES) - 1
 SNAPSHOT_VERSION: Final = 2
 """The format of the state that 0.1.0 reads. A state that needs a later version has that version plus one."""
 
-FINISH_COMMAND: Final = "nacos-core cluster finish-upgrade"
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 
@@ -77,12 +77,12 @@ def check_members(members: Mapping[str, int | None], needed: int) -> None:
         )
 
 
-def explain_unfinished(older: Sequence[str] = ()) -> str:
+def explain_unfinished(older: Sequence[str] = ()) -> Message:
     """Return why the commands of this version wait, with the remedy. ``older``: the members that lack it."""
     first = f"upgrade and start {', '.join(older)}, then" if older else "when all members have it,"
     return (
-        f"the upgrade to {RELEASES[VERSION]} is not finished: {first} run `{FINISH_COMMAND}`. "
-        "That ends the way back to earlier versions"
+        t"the upgrade to {RELEASES[VERSION]} is not finished: {first} run {action('cluster finish-upgrade')}. "
+        t"That ends the way back to earlier versions"
     )
 
 

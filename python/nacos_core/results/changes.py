@@ -156,6 +156,8 @@ class UndoObstacle(msgspec.Struct):
     text: str
     names: list[str]
     """The first of the items that have changed since, or have expired."""
+    diagnostic: Diagnostic | None = None
+    """The text as data."""
 
 
 class ReturnedClients(msgspec.Struct, rename="camel"):

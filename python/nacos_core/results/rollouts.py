@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.diagnostics import Diagnostic, Severity
 from nacos_core.results.conversions import OptionalTime, Time
 
 Ending: TypeAlias = Literal["finished", "taken-back", "aborted"]
@@ -31,12 +32,15 @@ Kind: TypeAlias = Literal["health", "prometheus", "url"]
 State: TypeAlias = Literal["good", "bad", "unknown"]
 
 
-class ReasonPart(msgspec.Struct):
-    """A phrase of the reason of a rollout, such as ``gone`` with ``count`` and ``total``."""
+class ReasonPart(Diagnostic, frozen=True):
+    """A phrase of the reason of a rollout, such as ``gone`` with ``count`` and ``total``.
 
-    code: str
-    """``text`` stands for words without a code, which are its argument."""
-    arguments: dict[str, str]
+    The code ``text`` stands for words without a code, which are also its argument.
+    """
+
+    text: str = ""
+    """A node of the last release sends none."""
+    severity: Severity = "note"
 
 
 class CheckStatus(msgspec.Struct, rename="camel"):

@@ -5,11 +5,10 @@ raise errors; the style of their route turns both into bytes. Only the type of a
 """
 
 from typing import Final
-from urllib.parse import urlencode
 
 import msgspec
 
-from nacos_core.common.names import ERROR_HEADER, REASON_HEADER
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.wording import Message
 from nacos_core.errors import (
     AlreadyExists,
@@ -105,8 +104,6 @@ def add_details(reply: Reply, error: Exception) -> Reply:
         if not reply.body.startswith(b'{"'):  # the texts of version 1 have no place for it
             reply = Reply(reply.status, responses.JSON, responses.failure(status_and_code(error)[1], str(error)))
         reply = reply._replace(body=to_json(msgspec.json.decode(reply.body) | {"diagnostic": error.diagnostic}))
-        coded = urlencode({"code": error.diagnostic.code, **error.diagnostic.arguments})
-        reply = reply._replace(headers=(*reply.headers, (REASON_HEADER, coded)))
     if isinstance(error, NacosCoreError) and error.wire_kind:
         reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
     return reply

@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { href, open } from "../../address";
+import { isDiagnostic, say } from "../../api/diagnostics";
 import { parametersOf } from "../../api/configs";
 import { type Picture, write } from "../../api/writes";
 import { ActionButton } from "../../components/buttons";
@@ -76,11 +77,11 @@ export function TakeBack({ change, reload }: { change: Change; reload: () => voi
   );
 }
 
-export function Obstacle({ obstacle: { code, names, text } }: { obstacle: NonNullable<Details["obstacle"]> }) {
+export function Obstacle({ obstacle: { code, names, text, diagnostic } }: { obstacle: NonNullable<Details["obstacle"]> }) {
   return (
     <p class={code === "changed" || code === "refused" ? "notice" : "muted"}>
       <span>
-        {t(OBSTACLES[code], { names: names.join(", "), text })} {code === "changed" && <a href={href("changes")}>{t("laterChanges")}</a>}
+        {t(OBSTACLES[code], { names: names.join(", "), text: isDiagnostic(diagnostic) ? say(diagnostic) : text })} {code === "changed" && <a href={href("changes")}>{t("laterChanges")}</a>}
       </span>
     </p>
   );

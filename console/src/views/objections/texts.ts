@@ -10,7 +10,7 @@ export const t = textsOf({
   "ends-change": ["This change may end or overwrite {id}, which changes {name}.", "此更改可能会终止或覆盖修改 {name} 的 {id}。"],
   "ends-change-overtaken": ["This changes nothing, because {id} still rolls out another version of {name}.", "此更改不会生效，因为 {id} 仍在分批发布 {name} 的另一个版本。"],
   "ends-change-revives": ["{id} is outdated, but would be applied to {name} after this change.", "{id} 已过期，但在此更改之后会对 {name} 生效。"],
-  "invalid-syntax": ["{name} is not valid {type}: {why}", "{name} 不是有效的 {type}：{why}"],
+  "invalid-syntax": ["{name} is not valid {type}: {why}.", "{name} 不是有效的 {type}：{why}。"],
   "invalid-syntax-keys": ["Applications would miss settings in {name}: {why}.", "应用程序将读不到 {name} 中的配置项：{why}。"],
   "not-atomic": [
     "This is too large to be written all or nothing. A failure could stop it halfway, and it cannot be undone as a whole.",

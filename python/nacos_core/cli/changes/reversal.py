@@ -20,7 +20,7 @@ def print_reversed(out: Printer, changes: list[ReviewedChange]) -> None:
         release = f"the gray release {each.gray_name} of " if each.gray_name else ""
         name = "/".join(filter(None, (each.namespace, each.group, each.data_id)))  # a value has no group
         out.heading(f"The undo {verb} {release}{name}:")
-        out.verbatim(*(f"{it.name}: {it.after or '(none)'} -> {it.before or '(none)'}" for it in each.fields))
+        out.text(*(f"{it.name}: {it.after or '(none)'} -> {it.before or '(none)'}" for it in each.fields))
         out.patch(reverse_patch(each.difference))
 
 

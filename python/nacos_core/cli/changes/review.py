@@ -141,18 +141,15 @@ def print_named(out: Printer, lines: Iterable[tuple[str, str]], width: int = 1) 
     """Print the lines that have a text, each after its name."""
     for name, text in lines:
         if text:
-            write = out.verbatim if name in ("why", "message") else out.text
-            write(f"{name + ':':{width}} {text}")
+            out.text(f"{name + ':':{width}} {text}")
 
 
 def print_changes(out: Printer, changes: list[ReviewedChange]) -> None:
     """Print the difference of each item."""
     for each in changes:
         out.text("", _describe_change(each) + (" (removed)" if not each.remains else "" if each.existed else " (new)"))
-        out.verbatim(*(f"{it.name}: {it.before or '(none)'} -> {it.after or '(none)'}" for it in each.fields))
+        out.text(*(f"{it.name}: {it.before or '(none)'} -> {it.after or '(none)'}" for it in each.fields))
         for value in each.used_values:
             text = "(secret)" if value.secret else "(not shown)" if value.text is None else repr(value.text)
-            out.verbatim(
-                f"uses {value.namespace}/{value.name}: {text}" + ", which has changed since" * value.has_changed
-            )
+            out.text(f"uses {value.namespace}/{value.name}: {text}" + ", which has changed since" * value.has_changed)
         out.patch(each.difference.split("\n")[:-1])

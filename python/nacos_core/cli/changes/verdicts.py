@@ -66,4 +66,4 @@ def _print(out: Printer, id: str, key: Key, found: Delivery) -> None:
     remarks += [("warning", each.warning) for each in found.formal_clients if each.warning]
     fields = {"changeId": id or None, "namespaceId": key[0], "groupName": key[1], "dataId": key[2], "delivery": found}
     out.result(fields, f"{key[2]}: {', '.join(parts)}")
-    out.verbatim(*(f"  {kind}: {text}" for kind, text in dict.fromkeys(remarks)))
+    out.text(*(f"  {kind}: {text}" for kind, text in dict.fromkeys(remarks)))

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 @command("edit")
 @data_id_argument
-@flag("-y", "--yes", help="publish without asking; objections still need --force=CODE")
+@flag("-y", "--yes", help="publish without asking; objections still need --force with their codes")
 @flag("--create", help="begin with an empty text if the configuration does not exist")
 @option("--resume", metavar="FILE", type=kinds.PATH, help="go on with a kept text, and merge later changes into it")
 @force_option

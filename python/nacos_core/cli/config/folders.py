@@ -65,7 +65,7 @@ def plan(
 
 @command("apply")
 @_scope_options
-@flag("-y", "--yes", help="do not ask before removals; objections still need --force=CODE")
+@flag("-y", "--yes", help="do not ask before removals; objections still need --force with their codes")
 @flag("--one-by-one", help="give up all or nothing: for very many changes")
 @force_option
 @in_steps()
@@ -131,10 +131,10 @@ def _print_differences(out: Printer, found: Plan) -> None:
     out.text(*(f"+ create namespace {each}" for each in found.new_namespaces))
     for value in found.values:
         out.text(f"{_SIGNS[value.action]} {value.action} value {value.namespace}/{value.name}")
-        out.verbatim(*_describe_fields(value.attributes), *(f"  fills in {user.name}" for user in value.users), "")
+        out.text(*_describe_fields(value.attributes), *(f"  fills in {user.name}" for user in value.users), "")
     for step in found.changes:
         out.text(f"{_SIGNS[step.action]} {step.action} {step.namespace}/{step.group}/{step.data_id}")
-        out.verbatim(*_describe_fields(step.attributes))
+        out.text(*_describe_fields(step.attributes))
         out.patch([*step.diff.split("\n")[2:-1], ""])
     counts = _count_actions(each.action for each in found.changes) if found.has_changes else "No differences"
     out.text(f"{counts}, {found.unchanged_count} unchanged.")

@@ -45,7 +45,7 @@ def list_configs(out: Printer, client: BlockingClient, data_id: str, **filters: 
     out.table(_HEADS, ((each.data_id, each.group, each.type, each.md5, each.application) for each in found))
     for each, own in lines.items():
         out.heading(each.data_id if each.group == DEFAULT_GROUP else f"{each.group}/{each.data_id}")
-        out.verbatim(*(f"{line.number:>5}  {line.text}" for line in own[:_LINES_COUNT]))
+        out.text(*(f"{line.number:>5}  {line.text}" for line in own[:_LINES_COUNT]))
         if len(own) > _LINES_COUNT:
             out.text(f"and {len(own) - _LINES_COUNT} more lines, which --json lists")
     if has_lines and out.is_for_person:

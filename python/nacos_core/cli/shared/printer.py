@@ -89,10 +89,6 @@ class Printer:
         reader = self.target.choose_reader(is_for_person=self.is_for_person)
         self._print([(to_line(reader.render(each)), style) for each in lines])
 
-    def verbatim(self, *lines: str) -> None:
-        """Do as ``text`` for lines with stored data, in which a command is not ours to complete."""
-        self._print([(to_line(each), "") for each in lines])
-
     def heading(self, title: Message, colour: str = "") -> None:
         """Begin a part of the text."""
         self.text(*[""] * self._has_printed, title, style=f"bold {colour}")
@@ -143,7 +139,7 @@ class Printer:
         widths = [max(map(_width_of, column)) for column in zip(*whole, strict=True)]
         for row in whole:
             cells = (text + " " * (width - _width_of(text)) for text, width in zip(row, widths, strict=True))
-            self.verbatim("  ".join(cells).rstrip())
+            self.text("  ".join(cells).rstrip())
 
     def note(self, text: Message, *details: Message) -> None:
         """Print a line about the command to stderr, and an indented line for each detail."""

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 type Forced = bool | tuple[ObjectionCode, ...]
 """The value of `--force`: its codes, or True without any."""
 
-_YES_HELP: Final = "do not ask in a terminal; objections still need --force=CODE"
+_YES_HELP: Final = "do not ask in a terminal; objections still need --force with their codes"
 yes_option: Final = flag("-y", "--yes", help=_YES_HELP)
 """For a command that always asks. Pipelines give it with every run, so it must not confirm a mistake."""
 quiet_option: Final = flag("-y", "--yes", "never_asks", help=_YES_HELP)

@@ -107,11 +107,11 @@ def show(out: Printer, client: BlockingClient, name: str) -> None:
     found = client.values.get(name)
     value = found.value
     out.result(found, f"{value.namespace}/{value.name}, revision {value.revision}")
-    out.verbatim(f"value:   {_SECRET if value.text is None else value.text}")
+    out.text(f"value:   {_SECRET if value.text is None else value.text}")
     out.text(f"changed: {format_time(value.time)}{f' by {value.user}' if value.user else ''}")
     for label, text in (("message:", value.message), ("shared: ", ", ".join(value.shared_with))):
         if text:
-            out.verbatim(f"{label} {text}")
+            out.text(f"{label} {text}")
     _print_users(out, "It fills in", found.users, value.users_count, len(found.users))
 
 

@@ -15,6 +15,7 @@ from nacos_core.client.administration.terms import AnyChange, Change, Force, Ter
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.diagnostics import reword
 from nacos_core.common.items import Items, Page
 from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.names import DEFAULT_GROUP
@@ -79,7 +80,11 @@ class Changes:
 
     async def get(self, id: AnyChange) -> ChangeDetails:
         """Return a change with its items, and whether it can be taken back."""
-        return await self._remote.read_change(id)
+        found, reader = await self._remote.read_change(id), self._remote.reader
+        found.objections = [reword(each, reader) for each in found.objections]
+        if found.obstacle and found.obstacle.diagnostic:
+            found.obstacle.text = reader.render(found.obstacle.diagnostic)
+        return found
 
     async def diff(self, id: AnyChange) -> ChangeDifferences:
         """Return the difference of each item, with secrets masked."""
@@ -139,6 +144,7 @@ class Changes:
                 f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message, dryRun=True
             )
             require_unprotected(checked.refusal)
+            checked.meetings = [reword(each, remote.reader) for each in checked.meetings]
             warn(*list_conflicts(checked.meetings))
             return Change("", "checked", checked, meetings=tuple(checked.meetings))
         if remote.steps:

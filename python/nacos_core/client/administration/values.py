@@ -11,6 +11,7 @@ from nacos_core.client.administration.remote import Remote, encode, require_unpr
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.diagnostics import reword
 from nacos_core.common.items import one_page
 from nacos_core.common.meetings import list_conflicts
 from nacos_core.common.optional_core import require_core
@@ -162,6 +163,7 @@ class Values:
         done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
         require_unprotected(done.refusal)
         if done.apply_id is None:
+            done.meetings = [reword(each, remote.reader) for each in done.meetings]
             warn(*list_conflicts(done.meetings))
             is_checked = dry_run and not done.is_unchanged
             return Change("", "checked" if is_checked else "unchanged", done, meetings=tuple(done.meetings))

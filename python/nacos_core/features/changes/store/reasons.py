@@ -8,7 +8,7 @@ from nacos_core.old_data.rules import rules_at
 
 
 class Phrase(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A part of a reason."""
+    """A part of a reason: the stored form of a diagnostic."""
 
     code: str
     text: str

@@ -10,7 +10,7 @@ from nacos_core.common.diagnostics import Diagnostic, to_diagnostic
 from nacos_core.domain.config import archive
 from nacos_core.domain.config.archive import ArchiveRefused
 from nacos_core.domain.config.metadata_yaml import MetadataIllegal
-from nacos_core.errors import CommandRefused, InvalidParameter
+from nacos_core.errors import CommandRefused, InvalidParameter, NacosCoreError
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
@@ -25,7 +25,6 @@ from nacos_core.server import responses
 from nacos_core.server.authorization import check, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
-from nacos_core.server.objections import Doubted
 from nacos_core.server.response_styles import RequestError
 
 _CONTENT_BYTES_MAX: Final = 4 * 1024 * 1024
@@ -150,17 +149,14 @@ def _check_values(call: Call, command: PublishConfig) -> CommandRefused | None:
 
 
 async def _check_contents(call: Call, accepted: list[tuple[ImportedConfig, PublishConfig]]) -> str:
-    """Return the refusal that the import would get for masks, syntax, schemas or places, and mark its causes."""
+    """Return the refusal that the import would get, and mark its causes. Its dialog shows the objections."""
 
-    async def find_refusal(commands: list[PublishConfig]) -> str:
-        found = await call.context.writes.dry_run(commands, call.request)
-        if found.obstacle is None and found.objections:
-            return str(Doubted(found.objections))
-        return str(found.obstacle or "")
+    async def find_refusal(commands: list[PublishConfig]) -> NacosCoreError | None:
+        return (await call.context.writes.dry_run(commands, call.request)).obstacle
 
     if refusal := await find_refusal([command for _, command in accepted]):
         with trio.move_on_after(_SEARCH_SECONDS):
             for shown, command in accepted:
                 if why := await find_refusal([command]):
-                    shown.state, shown.reason = "refused", why
-    return refusal
+                    shown.state, shown.reason, shown.diagnostic = "refused", str(why), to_diagnostic(why, "error")
+    return str(refusal or "")

@@ -9,6 +9,7 @@ import trio
 from nacos_core import limits
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.common.wording import action
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Denied
@@ -194,7 +195,7 @@ async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
         details.objections = await undoing.find_objections()
         details.warnings = undoing.warnings
     except Obstacle as error:
-        details.obstacle = UndoObstacle(error.code, str(error), error.names)
+        details.obstacle = UndoObstacle(error.code, str(error), error.names, error.diagnostic)
     await count_clients(call, index, [(row, builder)])
     details.returned = await find_returned(call, index, builder)
     if asked.has_keys:
@@ -295,5 +296,5 @@ async def _find(call: Call, index: Index, id: str) -> tuple[ChangeRow, RowBuilde
         if (row := builder.finish()) is not None:
             return row, builder
     if rights.may("v", "config", (ANY, ANY, ANY)):
-        raise RequestError(404, NOT_FOUND, f"there is no change {id[:40]}, or it is too old: see `nacos-core changes`")
+        raise RequestError(404, NOT_FOUND, t"there is no change {id[:40]}, or it is too old: see {action('changes')}")
     raise Denied(f"{REFUSED} There is no change {id[:40]} that user '{call.request.user}' may see.")

@@ -3,6 +3,7 @@
 from typing import Final
 
 from nacos_core.common.names import REQUEST_ID_HEADER
+from nacos_core.common.wording import HTTP
 from nacos_core.domain.releases import CHECKS_IN_THE_LOG
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished
 from nacos_core.server import responses
@@ -133,7 +134,7 @@ def _state(context: Context) -> dict[str, str | None]:
     settings = context.settings
     is_upgraded = max(context.state[VersionState].used, context.cluster.founding_version) == VERSION
     return {
-        **({} if is_upgraded else {"unfinished_upgrade": explain_unfinished()}),
+        **({} if is_upgraded else {"unfinished_upgrade": HTTP.render(explain_unfinished())}),
         "version": context.version,
         "startup_mode": _mode(context),
         "function_mode": None,

@@ -105,7 +105,7 @@ class Versions:
         if (older := command.for_older_members()) is not None:
             return self.encode(older)
         reason = versions.explain_unfinished(versions.find_older(self.by_address(), versions.VERSION))
-        raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
+        raise versions.UpgradeUnfinished(t"this change needs a newer cluster version, and {reason}")
 
     async def begin(self) -> bool:
         """Raise the used version to the lowest one under which this node writes. Return whether it has that one."""

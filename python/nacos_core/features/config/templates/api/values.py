@@ -284,7 +284,7 @@ async def preview_template(call: Call, asked: ShowPreview) -> Preview:
         filled = Filler(Values(), shown).fill(key, content, type).content.decode()
         preview.content = filled.replace(quote(hiding.MASK), hiding.MASK)  # as ``| url`` has encoded it
     except CommandRefused as error:
-        preview.error = str(error).replace("/".join(key), "the template")
+        preview.error = str(error)
     return preview
 
 
