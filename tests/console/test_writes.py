@@ -364,7 +364,7 @@ def test_cut_during_a_save_loses_nothing(client, namespace, content, open_view, 
         route.abort()
 
     page = edit(open_view, namespace, "7")
-    page.route("**/v3/console/cs/config", cut, times=1)
+    page.route("**/v3/console/cs/config", cut, times=4)  # also the retries
     button(page, "Publish").click()
     expect(page.get_by_role("dialog")).to_contain_text("the change may have been made or not")
     assert (content() != CONTENT) == has_arrived
@@ -375,3 +375,24 @@ def test_cut_during_a_save_loses_nothing(client, namespace, content, open_view, 
     button(page, "Publish").click()
     expect(page.get_by_text(f"{NAME} is published")).to_be_visible()
     assert (content(), len(list(client.changes.list(namespace=namespace)))) == ("pool: 57\nlevel: 1\n", 2)
+
+
+def test_save_whose_answer_is_lost_is_retried_and_applied_once(client, namespace, content, open_view):
+    def lose_answer(route: Route) -> None:
+        route.fetch()
+        client.config.publish(NAME, FIX, group="G")
+        route.abort()
+
+    page = edit(open_view, namespace, "7")
+    page.route("**/v3/console/cs/config", lose_answer, times=1)
+    button(page, "Publish").click()
+    expect(page.get_by_text(f"{NAME} is published")).to_be_visible()
+    assert (content(), len(list(client.changes.list(namespace=namespace)))) == (FIX, 3)
+
+
+def test_change_shows_its_forced_codes(client, namespace, content, open_view):
+    made = client.config.set(NAME, "pool: [1\nlevel: 1\n", group="G", force=["invalid-syntax"])
+    for view in (f"changes?namespace={namespace}", f"change?id={made.id}"):
+        page = open_view(view)
+        expect(page.get_by_text("Forced: invalid-syntax")).to_be_visible()
+        assert accessibility_errors(page) == []
