@@ -9,7 +9,6 @@ import pytest
 
 from nacos_core.cli.config import command as config
 from nacos_core.client.administration import gray, one_config
-from nacos_core.formats.validation.schema import TYPES
 from support import stopped
 from support.commands import Commands as AnyCommands
 from support.wire.client import call_http
@@ -140,10 +139,10 @@ def test_server_without_our_routes_gets_no_release(commands: Commands, monkeypat
     assert [each["grayName"] for each in commands.json("history", "a.yaml")] == ["", None]
 
 
-def test_plan_says_that_a_long_content_is_not_checked(commands: Commands, tmp_path: Path) -> None:
+def test_plan_checks_a_long_content(commands: Commands, tmp_path: Path) -> None:
     (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
-    (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("a: b: c" + " " * TYPES["yaml"])
-    assert "public/DEFAULT_GROUP/a.yaml is too long to be checked as yaml" in commands.run("plan", str(tmp_path))[2]
+    (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text(f"a: {'x' * 300_000}\nbroken: [1")
+    assert "content is not yaml: a comma or a closing bracket is missing" in commands.run("plan", str(tmp_path))[2]
 
 
 def test_schema_file_without_a_schema_is_refused(commands: Commands, tmp_path: Path) -> None:
