@@ -126,20 +126,20 @@ def test_own_entry_is_found_in_the_list() -> None:
     [
         (
             {"host": "b", "port": 8848},
-            "b:8848 of --host and --port matches 0 members; exactly one must be this node: 127.",
+            "b:8848 of `host` and `port` matches 0 members; exactly one must be this node: 127.",
         ),
-        ({"host": "a", "port": 8849}, "a:8849 of --host and --port matches 0 members"),
-        ({"host": "a", "port": 8848, "advertise": "z:1"}, "z:1 of --advertise matches 0 members"),
-        ({"host": "0.0.0.0", "port": 8848}, "listens on all addresses (0.0.0.0), so --advertise host:port must"),
+        ({"host": "a", "port": 8849}, "a:8849 of `host` and `port` matches 0 members"),
+        ({"host": "a", "port": 8848, "advertise": "z:1"}, "z:1 of `advertise` matches 0 members"),
+        ({"host": "0.0.0.0", "port": 8848}, "listens on all addresses (0.0.0.0), so `advertise` host:port must"),
         (
             {"host": "::", "port": 8848},
-            "so --advertise host:port must say which member it is: 127.0.0.1:8850, [::1]:8852",
+            "so `advertise` host:port must say which member it is: 127.0.0.1:8850, [::1]:8852",
         ),
         (
             {"host": "a", "port": 0},
-            "--port 0 takes any free port, which no list of members can name: it excludes --cluster",
+            "port=0 takes any free port, which no list of members can name: it excludes `cluster`",
         ),
-        ({"host": "a", "port": 0, "advertise": "a:8848"}, "--port 0 takes any free port"),
+        ({"host": "a", "port": 0, "advertise": "a:8848"}, "port=0 takes any free port"),
         (
             {"host": "c", "port": 8848, "peer_port": 9849},
             "the list has 7000 for this node; on every node it must say c:8848@9849",

@@ -168,7 +168,7 @@ def test_publisher_is_warned_of_what_others_cannot_use(run: Run, tmp_path: Path)
     assert "`description` has 1025 characters" in warnings("skill long.md --version 2.0.0")
     assert "needs values for ${KEY}" in warnings("mcp server.json")
     run("set skill pdf --owner ann")
-    assert "`nacos-core ai set skill pdf --scope public`" in warnings("skill SKILL.md --version 3.0.0")
+    assert "`nacos-core ai set skill pdf --scope public --server " in warnings("skill SKILL.md --version 3.0.0")
 
 
 def test_prompts_with_one_file_name_do_not_merge_unnoticed(run: Run, tmp_path: Path) -> None:

@@ -71,7 +71,7 @@ def test_cluster_without_sites_stores_its_members_like_0_3_0() -> None:
         (DemoteMember("a1"), "must keep its vote"),
         (PlaceMember("a1", "b"), "is in the site a"),
         (PromoteSite(""), "no member is in the site ''"),
-        (AddMember(Member("n", "n:1", 2, "joining")), "a new member needs --site"),
+        (AddMember(Member("n", "n:1", 2, "joining")), "a new member needs the setting `site`"),
     ],
 )
 def test_change_against_the_sites_is_refused(change, text: str) -> None:

@@ -75,7 +75,7 @@ def test_waiting_standby_joins_a_restored_primary(cluster_of: MakeCluster) -> No
     cluster, primary, standby = one_in_each_site(cluster_of)
     keep_only(cluster, primary)
     standby.launch()
-    wait_for_log(standby, "name a running member in --join")
+    wait_for_log(standby, "name a running member in the setting `join`")
     start_and_check([primary])
     wait_ready(standby)
     assert read(standby, "key") == "kept"

@@ -108,7 +108,7 @@ def test_rehearsal_moves_the_votes_there_and_back(cluster_of: MakeCluster) -> No
 def test_wrong_sites_are_refused(cluster_of: MakeCluster) -> None:
     cluster, (primary,), (standby,) = two_sites(cluster_of, 1)
     for arguments, text in [
-        ((), "a new member needs --site"),
+        ((), "a new member needs the setting `site`"),
         (("--site", "c", "--standby"), "'c' would be a third site"),
     ]:
         assert_exits(add(cluster, *arguments), text)
@@ -122,7 +122,7 @@ def test_wrong_sites_are_refused(cluster_of: MakeCluster) -> None:
     assert at(primary).refused("cluster", "promote", "b", "--dry-run") == refusal
     at(primary).ok("cluster", "remove", standby.address)
     assert "no member is in the site 'b'" in at(primary).refused("cluster", "promote", "b")
-    assert_exits(add(cluster, "--site", "A"), "Check --site, or add --standby")
+    assert_exits(add(cluster, "--site", "A"), "Check its `site`, or set `standby`")
 
 
 @pytest.mark.thorough
