@@ -142,6 +142,27 @@ def test_repeated_publication_without_a_receipt_is_applied_once():
         assert client.config.get("a").content == "2"
 
 
+@pytest.mark.parametrize("is_reply_kept", [True, False])
+@pytest.mark.parametrize(
+    ("path", "request_"),
+    [
+        ("config/key?dataId=a.yaml&groupName=DEFAULT_GROUP", {"json": {"edits": [{"key": "a", "value": "1"}]}}),
+        ("value", {"data": {"name": "v", "value": "1"}}),
+    ],
+)
+def test_retry_of_a_write_without_an_effect_keeps_a_later_change(path, request_, is_reply_kept, monkeypatch):
+    if not is_reply_kept:
+        monkeypatch.setattr(Retries, "keep", lambda *_: None)
+    with stopped.server() as server, server.client() as client:
+        url, answers = f"http://{server.address}/nacos/v3/admin/cs/{path}", []
+        for text in "12":
+            client.config.set("a.yaml", f"a: {text}\n")
+            client.values.set("v", text)
+            answers.append(httpx.post(url, headers={"Nacos-Request-Id": "same"}, **request_).json())
+        assert (answers[0]["code"], answers[1]) == (0, answers[0])
+        assert (client.config.get("a.yaml").content, client.values.reveal("v")) == ("a: 2\n", "2")
+
+
 def test_only_the_latest_requests_are_remembered(monkeypatch):
     monkeypatch.setattr(applied_requests, "REQUESTS_COUNT_MAX", 2)
     with stopped.server() as server:

@@ -37,6 +37,7 @@ from nacos_core.features.naming.tasks import drain_member as drain
 from nacos_core.results.cluster import EncryptionStatus, MemberSecret
 from nacos_core.results.config import ListeningClient
 from nacos_core.results.naming import UncheckedInstance
+from nacos_core.server import retries
 from nacos_core.server.clients.own import HEAVIEST_CLIENTS
 from nacos_core.server.clients.stale import STALE_CLIENTS, StaleClients
 from nacos_core.server.samples import AddressLoad
@@ -281,6 +282,7 @@ CASES = [
         (None, "null"),
         (MemberSecret("", "a", "b", 1), '{"address":"","secret":"a","oldSecret":"b","oldUntil":1}'),
     ),
+    in_json(retries.FIRST_REPLY, "first-reply", ("a", '"a"'), ((200, [("n", "v")], b"x"), '[200,[["n","v"]],"eA=="]')),
     in_json(secret_status.RETIRE_TOPIC, "cluster-secret-retire", (["b"], '["b"]'), (True, "true")),
 ]
 TOPICS = {case[0] for case in CASES}

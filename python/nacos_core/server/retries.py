@@ -30,7 +30,7 @@ REPLIES_BYTES_MAX: Final = 8 * 1024 * 1024
 
 type _Kept = tuple[int, list[tuple[str, str]], bytes]
 _UNANSWERED: Final[_Kept] = (0, [], b"")
-_TOPIC: Final = json_topic("first-reply", str, tuple[int, list[tuple[str, str]], bytes])
+FIRST_REPLY: Final = json_topic("first-reply", str, tuple[int, list[tuple[str, str]], bytes])
 
 
 class Attempt(msgspec.Struct, frozen=True, weakref=True):
@@ -48,7 +48,7 @@ class Retries:
         self._attempts = WeakValueDictionary[HttpRequest | GrpcRequest, Attempt]()
         self._replies = OrderedDict[str, Reply]()
         self._replies_bytes = 0
-        members.answer(_TOPIC, self._find_own)
+        members.answer(FIRST_REPLY, self._find_own)
 
     def begin(self, request: HttpRequest | GrpcRequest, action: str) -> Attempt:
         """Return the attempt of a request that has an id. It lasts as long as the caller holds it.
@@ -84,7 +84,7 @@ class Retries:
         """
         kept = self._find_own(first.attempt)
         if kept is None:
-            kept = next(iter((await self._members.ask_others(_TOPIC, first.attempt)).by_id.values()), None)
+            kept = next(iter((await self._members.ask_others(FIRST_REPLY, first.attempt)).by_id.values()), None)
         if kept == _UNANSWERED:
             raise OutcomeUnknown("outcome unknown: the first attempt of this request has not ended yet")
         return None if kept is None else Reply(kept[0], tuple(kept[1]), kept[2])

@@ -125,6 +125,8 @@ class Findings(Unapplied):
     refusal: NacosCoreError | None = None
     """Only ``Writes.dry_run`` sets it. The other ways raise it."""
     submission: Submission | None = None
+    if_unchanged: Command | None = None
+    """It goes to the log in the place of writes that are skipped, so that a retry is skipped too."""
 
     @property
     def obstacle(self) -> NacosCoreError | None:

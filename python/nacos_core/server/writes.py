@@ -295,6 +295,8 @@ class Writes:
         first = writes[0]
         findings = first.findings
         if first.is_dry_run or findings.submission is None:
+            if findings.if_unchanged is not None:
+                await self.proposer("node").apply(findings.if_unchanged)
             findings.confirmed = first.confirmed.intersection(each.code for each in findings.objections)
             findings.objections = select_unconfirmed(findings.objections, first.confirmed)
             return findings

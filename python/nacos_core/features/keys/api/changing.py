@@ -68,6 +68,8 @@ class ChangeKeys(Parameters):
 
 
 def _recall(call: Call, first: AppliedRequest) -> KeysChanged:
+    if first.state == "unchanged":
+        return KeysChanged("", "unchanged", [], "", [])
     return KeysChanged(first.change_id, "done" if first.state == "done" else "running", [], "", [])
 
 

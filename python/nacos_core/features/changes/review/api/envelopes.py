@@ -9,7 +9,7 @@ import msgspec
 from nacos_core.common.names import REQUEST_ID_HEADER, RETRY_HEADER
 from nacos_core.common.strictness import Strictness
 from nacos_core.domain.releases import CHECKS_IN_THE_LOG
-from nacos_core.features.changes.review.commands.checked import Checked
+from nacos_core.features.changes.review.commands.checked import Checked, Unchanged
 from nacos_core.features.changes.review.commands.decisions import ApproveRequest
 from nacos_core.features.changes.review.revisions import Reading, Resources, Revisions
 from nacos_core.features.changes.review.state import needs_checks
@@ -54,6 +54,10 @@ class Envelopes:
         is_own = first.request is not None and (is_questioned(first) or isinstance(first.command, ApproveRequest))
         reading = Reading(self._state, has_open_changes=is_own or is_bound)
         wrap = partial(self._wrap, reading, is_own=is_own or is_bound, is_bound=is_bound)
+        attempt = self._context.retries.find(first.request) if first.skips_unchanged else None
+        if attempt is not None and self._state[VersionState].used >= CHECKS_IN_THE_LOG:
+            id = RequestId(attempt.key, attempt.name, is_whole=True, state="unchanged", names_change=False)
+            first.findings.if_unchanged = Unchanged(id)
         for write in writes:
             write.envelope = wrap
             write.reads_content = is_bound or isinstance(write.command, PromoteGray)

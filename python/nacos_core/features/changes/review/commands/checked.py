@@ -47,4 +47,21 @@ class Checked(ReviewCommand, frozen=True, tag="write.checked"):
         return outcome
 
 
-COMMANDS: Final = (Checked,)
+class Unchanged(ReviewCommand, frozen=True, tag="write.unchanged"):
+    """Remember a request that had nothing to change. Its retry must not undo what others have written since."""
+
+    min_version = CHECKS_IN_THE_LOG
+    need = "nothing"
+
+    request: RequestId
+
+    def parts(self, state: StateMachine) -> Parts:
+        return ()
+
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
+        if not state[AppliedRequests].is_repeated(self.request):
+            state[AppliedRequests].note(self.request, None)
+        return None
+
+
+COMMANDS: Final = (Checked, Unchanged)

@@ -163,7 +163,7 @@ class SetValue(ChangeOfValue):
 async def _recall(call: Call, first: AppliedRequest) -> ChangedValue:
     get = call.request.parameters.get
     users, users_count = await _find_users(call, reference_of(namespace_of(get("namespaceId")), get("name", "")))
-    return ChangedValue(cast("int", first.outcome), users, users_count, change_id=first.change_id)
+    return ChangedValue(cast("int", first.outcome), users, users_count, change_id=first.change_id or None)
 
 
 @endpoint(
