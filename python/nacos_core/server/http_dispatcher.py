@@ -40,6 +40,10 @@ _CUT_OFF: Final = (
     "Parameter '{}' is unknown and follows a content that was not encoded, so it is probably the rest of it. Nothing "
     "was changed. Encode the content (curl: --data-urlencode 'content@FILE' or -F 'content=<FILE')."
 )
+_NO_DRY_RUN: Final = (
+    "This route has no parameter 'dryRun'. Nothing was changed. For a dry run, send the request with "
+    f"{FORECAST_PATH} in the place of /nacos/v3/."
+)
 _SHOWN_CHARACTERS_MAX: Final = 40
 _CREDENTIALS: Final = ("accessToken", "Authorization", "username", "password")
 
@@ -131,6 +135,8 @@ class HttpDispatcher:
             self._refuse(request, 403, _FOREIGN)
         elif (name := _find_cut_off(request, operations)) is not None:
             self._refuse(request, 400, _CUT_OFF.format(name[:_SHOWN_CHARACTERS_MAX]))
+        elif _lacks_dry_run(request, operations):
+            self._refuse(request, 400, _NO_DRY_RUN)
         elif is_forecast(request) and not operation.endpoint.has_forecast:
             self._send(request, Reply(200, responses.JSON, responses.success(Forecast())))
         elif CONFIRM_HEADER in request.headers or is_forecast(request) or read_seen(request):
@@ -182,6 +188,12 @@ def _find_cut_off(request: HttpRequest, operations: PathOperations) -> str | Non
         return None
     known = _known_names(operations)
     return next((name for name in request.names_after_content if name not in known), None)
+
+
+def _lacks_dry_run(request: HttpRequest, operations: PathOperations) -> bool:
+    """Return whether a request asks for a dry run, and would be made for real."""
+    is_asked = request.parameters.get("dryRun", "false") != "false" and request.method != "GET"
+    return is_asked and not is_forecast(request) and "dryRun" not in _known_names(operations)
 
 
 @cache

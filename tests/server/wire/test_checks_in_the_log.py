@@ -185,6 +185,37 @@ def test_dry_run_gets_the_refusal_of_the_real_write(name, protected):
     assert not any(each.is_open for each in client.changes.list())
 
 
+ROUTES = ["POST config", "PUT config/metadata", "POST history/rollback", "POST config/clone", "DELETE config/beta"]
+
+
+@pytest.mark.parametrize("route", ROUTES)
+def test_route_has_a_forecast_and_never_ignores_the_wish_for_one(route, protected):
+    (server, client), (method, path) = protected, route.split()
+    client.config.set(NAME, "pool: 2\nlevel: 1\n")
+    client.gray.start(NAME, "pool: 3\nlevel: 1\n", ips=["10.0.0.1"])
+    login = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
+    named = {"dataId": NAME, "groupName": "DEFAULT_GROUP", "namespaceId": "public", **login}
+    stored = httpx.get(f"http://{server.address}/nacos/v3/admin/cs/config", params=named).json()["data"]
+    named |= {
+        "content": "pool: 4",
+        "desc": "new",
+        "nid": list(client.config.history(NAME))[-1].id,
+        "policy": "OVERWRITE",
+    }
+    body = [{"configId": stored["id"], "targetDataId": "copy.yaml"}] if "clone" in path else None
+
+    def send(prefix, **more):
+        url = f"http://{server.address}/nacos/v3/{prefix}admin/cs/{path}"
+        return httpx.request(method, url, params=named | more, json=body)
+
+    before = list(client.changes.list())
+    assert send("console/forecast/").json()["data"]["seen"] not in ("", "none")
+    assert (send("", dryRun="true").status_code, list(client.changes.list())) == (400, before)
+    client.namespaces.protect("public")
+    dry, real = send("console/forecast/"), send("")
+    assert (dry.status_code, dry.json(), "is protected" in real.text) == (real.status_code, real.json(), True)
+
+
 def test_plan_has_the_refusal_of_a_schema(protected, tmp_path):
     (tmp_path / "configs").mkdir()
     (tmp_path / "configs" / NAME).write_text("pool: -1\nlevel: 1\n")

@@ -281,6 +281,7 @@ class DescribedConfig(Parameters):
     access="permission",
     response=bool,
     statuses=(404,),
+    has_forecast=True,
 )
 def describe_config(call: Call, asked: DescribedConfig) -> Deferred:
     """Change the description and the tags of a configuration. Omitted ones stay, an empty text removes one.

@@ -65,6 +65,7 @@ class Clone(CopyTarget):
     access="permission",
     response=BulkResult,
     statuses=(200,),
+    has_forecast=True,
 )
 async def clone_configs(call: Call, asked: Clone) -> Reply | RestResult[BulkResult] | Unapplied:
     """Copy configurations into a namespace. The body names them by their ids."""

@@ -64,6 +64,7 @@ def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, objec
     DELETE("/nacos/v3/admin/cs/config/beta", "/nacos/v3/console/cs/config/beta"),
     access="permission",
     response=bool,
+    has_forecast=True,
 )
 def remove_beta(call: Call, asked: ConfigChange) -> Deferred:
     """End the beta release of a configuration. This also succeeds if there is none."""

@@ -170,6 +170,7 @@ class RollBack(OneEvent):
     access="permission",
     response=dict[str, str],
     statuses=(403, 404),
+    has_forecast=True,
 )
 async def roll_back(call: Call, asked: RollBack) -> Deferred:
     """Restore the content and the attributes that an event shows, and return the MD5.
