@@ -117,8 +117,23 @@ def test_refusal_names_the_needed_codes_and_no_others(server, client):
 
 
 def test_force_takes_no_argument_as_its_code(server):
-    Commands(server.url).ok("config", "set", "--force", "empties", "text")
-    assert server.config.get("empties").text == "text"
+    Commands(server.url).ok("config", "set", "--force", "a", "text")
+    assert server.config.get("a").text == "text"
+
+
+@pytest.mark.parametrize(
+    ("words", "hint"),
+    [
+        ("set a --force invalid-syntax", "as in --force=invalid-syntax"),
+        ("set a --force empties,loses-keys", "as in --force=empties,loses-keys"),
+        ("set a 1 --dry-run", "key set DATA_ID KEY VALUE --dry-run"),
+        ("apply . --dry-run", "config plan FOLDER"),
+    ],
+)
+def test_slip_in_an_option_leads_to_no_write(server, capsys, words, hint):
+    with pytest.raises(SystemExit) as left:
+        main(["config", *words.split(), "--server", server.url])
+    assert (left.value.code, hint in capsys.readouterr().err, server.config.get("a")) == (2, True, None)
 
 
 @pytest.mark.parametrize(

@@ -49,6 +49,10 @@ _SURPLUS: Final = {
     "config history": "`nacos-core config key history DATA_ID KEY` lists the changes of one key",
     "config remove": "`nacos-core config key remove DATA_ID KEY` removes one key",
 }
+_DRY_RUNS: Final = {
+    "config apply": "`nacos-core config plan FOLDER` shows what it would change",
+    "config set": "`nacos-core config key set DATA_ID KEY VALUE --dry-run` checks the change of one key",
+}
 _MISSING: Final = {
     ("config diff", "OLD"): "`nacos-core config history DATA_ID` lists the changes, and `config compare` compares "
     "namespaces",
@@ -65,6 +69,11 @@ def hint_at_command(path: str, word: str) -> str:
 def hint_at_surplus(path: str) -> str:
     """Do as ``hint_at_command`` for too many arguments."""
     return f"; {text}" if (text := _SURPLUS.get(_shorten(path))) else ""
+
+
+def hint_at_dry_run(path: str) -> str:
+    """Do as ``hint_at_command`` for a command without the option `--dry-run`."""
+    return f"; {_DRY_RUNS.get(_shorten(path), 'this command has no dry run')}"
 
 
 def hint_at_missing(path: str, name: str) -> str:

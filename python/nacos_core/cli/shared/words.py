@@ -9,7 +9,8 @@ from typing import Final
 
 import click
 
-from nacos_core.cli.shared.guesses import MEANT_OPTIONS, hint_at_surplus
+from nacos_core.cli.shared.guesses import MEANT_OPTIONS, hint_at_dry_run, hint_at_surplus
+from nacos_core.common.objections import explain_unknown_code
 from nacos_core.common.patterns import compile_later
 from nacos_core.common.suggestions import guess_of
 
@@ -73,6 +74,8 @@ class Words:
         if name not in self._options:
             self._context.fail(self._explain_unknown(name))
         if value is None and (bare := getattr(self._options[name], "bare", None)):
+            if rest and not explain_unknown_code(rest[0].split(",")):  # it would be published as the content
+                self._context.fail(f"{name} takes its codes after a =, as in {name}={rest[0]}")
             return [name, bare]
         if not self._options[name].is_flag:
             return [name, self._take_value(name, rest) if value is None else value]
@@ -93,6 +96,8 @@ class Words:
     def _explain_unknown(self, name: str) -> str:
         if self._has_secrets and not name.startswith("--"):
             return "too many arguments: put -- before one that begins with -"
+        if name == "--dry-run":  # a similar option, such as --prune, would write
+            return f"unknown option {name}{hint_at_dry_run(self._context.command_path)}"
         if longer := [each for each in self._options if each.startswith(name)]:
             return f"unknown option {name}; did you mean {' or '.join(longer)}?"
         meant = MEANT_OPTIONS.get(name, "")
