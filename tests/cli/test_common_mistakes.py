@@ -122,12 +122,11 @@ def test_write_to_an_unknown_namespace_asks_a_person_and_fails_a_script(server, 
     assert "[y/N]" not in type_in(f"{line} -n vault").err
 
 
-def test_apply_asks_before_it_creates_a_namespace(server, tmp_path):
+def test_apply_creates_the_namespace_that_its_folder_names(server, tmp_path):
     (folder := tmp_path / "namespaces/shpo/configs").mkdir(parents=True)
     (folder / "a.yaml").write_text("a: 1\n")
-    refused = type_in("config apply .", "n\n")
-    assert (refused.code, "is shop meant?" in refused.err, "shpo" in run("namespace list")) == (1, True, False)
-    assert type_in("config apply .", "y\n").code == 0
+    assert "shop meant" not in run("config apply . --yes")
+    assert "shpo" in run("namespace list")
 
 
 @pytest.mark.sweep(3)
@@ -145,12 +144,12 @@ def test_apply_asks_before_it_creates_a_namespace(server, tmp_path):
 )
 def test_one_line_replaces_other_settings_only_with_consent(server, old, new, asks):
     server.config.publish("a", old)
-    line = f"config set a {shlex.quote(new)}"
+    line, objection = f"config set a {shlex.quote(new)}", "this one line replaces"
     done = type_in(line, "n\n")
-    assert (server.config.get("a").text, "config key set a" in done.err) == (old if asks else new, asks)
-    assert ("config key set a" in run(line, int(asks)), server.config.get("a").text) == (asks, old if asks else new)
-    assert ("config key set a" in run(f"{line} --yes", int(asks))) == asks
-    assert ("config key set a" in run(f"{line} --force"), server.config.get("a").text) == (False, new)
+    assert (server.config.get("a").text, objection in done.err) == (old if asks else new, asks)
+    assert (objection in run(line, int(asks)), server.config.get("a").text) == (asks, old if asks else new)
+    assert (objection in run(f"{line} --yes", int(asks))) == asks
+    assert (objection in run(f"{line} --force=replaces-content"), server.config.get("a").text) == (False, new)
 
 
 def test_search_shows_masked_lines_and_other_uses(server):

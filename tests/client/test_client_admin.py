@@ -12,7 +12,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from nacos_core.client import NotFound, OutcomeUnknown, ServerRefused, Unreachable, open_client
+from nacos_core.client import NotFound, ServerRefused, Unreachable, open_client
 from nacos_core.client.http.api import AdminApi
 from nacos_core.client.http.configs import ConfigRoutes
 from nacos_core.client.servers import parse_servers
@@ -107,7 +107,7 @@ def test_admin_operations_on_configs(
         run(backend, work, old if is_old else node.url)
 
 
-def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: NodeThread) -> None:
+def test_admin_tries_next_server_and_writes_once(backend: str, node: NodeThread) -> None:
     async def work(breaking: str) -> None:
         async with open_client(node.url) as client:
             await client.config.publish("a", "1")
@@ -118,12 +118,11 @@ def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: No
             await admin.roll_back("a", changed.id)  # the unreachable server is skipped
         async with AdminApi(parse_servers(f"{breaking},{node.url}")) as api:
             admin = ConfigRoutes(api, "public")
-            assert len(await admin.history("a")) == 3
+            latest, _, _ = await admin.history("a")
         async with AdminApi(parse_servers(f"{breaking},{node.url}")) as api:  # it does not avoid that server
             admin = ConfigRoutes(api, "public")
-            with pytest.raises(OutcomeUnknown, match="the outcome is unknown"):
-                await admin.roll_back("a", changed.id)
-            assert len(await admin.history("a")) == 3, "the write was not repeated at the other server"
+            await admin.roll_back("a", latest.id)
+            assert len(await admin.history("a")) == 4
 
     with disconnecting_server() as breaking:
         run(backend, work, breaking)

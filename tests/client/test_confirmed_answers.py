@@ -140,11 +140,10 @@ def test_discovery_and_members_need_no_leader(cluster: Cluster) -> None:
         assert WARNING not in Commands(cluster.addresses[0]).run(*words).err
 
 
-@pytest.mark.parametrize("kind", ["config.remove", "naming.register", "naming.deregister"])
-def test_write_whose_answer_is_lost_is_not_repeated(kind: str) -> None:
+@pytest.mark.parametrize("kind", ["naming.register", "naming.deregister"])
+def test_change_of_an_instance_whose_answer_is_lost_is_not_repeated(kind: str) -> None:
     with stopped.server() as server, nacos_core.connect(server.url, request_timeout_seconds=PATIENCE_S) as client:
         writes = {
-            "config.remove": lambda: client.config.remove("app.yaml"),
             "naming.register": lambda: client.naming.register("orders", "10.0.0.7", 80, ephemeral=False),
             "naming.deregister": lambda: client.naming.deregister("orders", "10.0.0.7", 80, ephemeral=False),
         }

@@ -124,12 +124,11 @@ def test_set_is_one_request_with_all_its_warnings(server, client, monkeypatch):
 
 def test_frozen_program_is_not_started_to_check_a_content(client, monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "frozen", True, raising=False)
-    with pytest.raises(nacos_core.Objected, match="could not be checked"):
-        client.config.set("a.yaml", "a: 1\n" + "#\n" * 5000)
+    with pytest.raises(nacos_core.Objected, match="not valid yaml"):  # the node checks it
+        client.config.set("a.yaml", "a: [\n" + "#\n" * 5000)
     (tmp_path / "configs").mkdir()
-    (tmp_path / "configs/b.yaml").write_text("b: 1")
-    plan = client.config.plan(tmp_path)
-    assert "no Python interpreter" in str(plan.warnings + plan.errors)
+    (tmp_path / "configs/b.yaml").write_text("b: [\n" + "#\n" * 5000)
+    assert "content is not yaml" in client.config.plan(tmp_path).errors[0]
 
 
 def test_only_a_request_that_asks_gets_a_receipt(server):

@@ -47,7 +47,7 @@ def test_commands_in_sentences_or_after_variables_are_valid() -> None:
 def test_options_in_sentences_exist() -> None:
     parameters = [each for _, command in list_commands() for each in command.params]
     known = {name for each in parameters for name in (*each.opts, *each.secondary_opts)} | {"--help"}
-    named = {span.split()[0] for span in SPANS if re.match(r"--\w", span)}
+    named = {re.split("[ =]", span)[0] for span in SPANS if re.match(r"--\w", span)}
     assert named - known == OPTIONS_OF_WEB_SERVERS
 
 

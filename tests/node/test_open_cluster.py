@@ -315,7 +315,7 @@ async def test_token_of_one_node_is_valid_on_all() -> None:
 
 
 async def test_new_cluster_with_authentication_requires_a_password() -> None:
-    with pytest.raises(nacos_core.SettingsError, match="same admin_password="):
+    with pytest.raises(nacos_core.SettingsError, match="same `admin_password`"):
         async with nacos_core.open_cluster(3, auth=True):
             pass
 

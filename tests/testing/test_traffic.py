@@ -354,19 +354,20 @@ def test_reset_connection_ends_without_an_answer(server: Server, connection: Grp
     assert server.config.get("a") is None
 
 
-def test_client_repeats_a_read_after_a_reset_but_no_write(server: Server) -> None:
+def test_client_repeats_a_write_and_a_read_after_a_reset(server: Server) -> None:
     server.config.publish("a", "1")
-    server.faults.reset("config.*", times=2)
+    server.faults.reset("config.publish", times=1)
+    server.faults.reset("config.get", times=1)
 
     async def work(client: Client) -> None:
-        with pytest.raises(OutcomeUnknown):
-            await client.config.publish("a", "2")
+        await client.config.publish("a", "2")
         config = await client.config.get("a")
         assert config is not None
-        assert config.content == "1"
+        assert config.content == "2"
 
     with_client(server, work)
-    assert [each.kind for each in server.requests if each.kind != "other"] == ["config.publish", *["config.get"] * 2]
+    kinds = [each.kind for each in server.requests if each.kind != "other"]
+    assert kinds == [*["config.publish"] * 2, *["config.get"] * 2]
 
 
 def test_cut_answer_belongs_to_a_processed_request(server: Server) -> None:

@@ -19,7 +19,7 @@ from support.rollout_fleet import call_http as post
 from support.wire.client import call_http
 
 PROTECTED = {"auth": "on", "admin_password": ADMINISTRATOR_PASSWORD}
-REFUSAL = r"has run with authentication: start with .*auth.* on.*auth.*off"
+REFUSAL = r"has run with authentication: start with auth=True, or with auth=False"
 
 
 def read_key(node: NodeThread) -> bytes:

@@ -20,6 +20,7 @@ from nacos_core.replication.proposals import Consensus
 from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
+from nacos_core.server.masking import Masks
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.steps import Step, Write, always, one_by_one
 from nacos_core.server.writes import Writes
@@ -98,7 +99,13 @@ async def answered(hub: _core.Hub, ask: Callable[[Context, HttpRequest], None], 
     async with trio.open_nursery() as nursery:
         context = cast(
             "Context",
-            SimpleNamespace(background=World(nursery).background, hub=asked, authenticator=None, wall_clock=int),
+            SimpleNamespace(
+                background=World(nursery).background,
+                hub=asked,
+                authenticator=None,
+                wall_clock=int,
+                own=lambda _: Masks(lambda _: ()),
+            ),
         )
         ask(
             context,
@@ -179,7 +186,12 @@ async def test_only_one_archive_is_in_memory(monkeypatch: pytest.MonkeyPatch) ->
         hub = SimpleNamespace(connections=connections)
         background = World(nursery).background
         writes = Writes(cast("Consensus", Refusing()), background)
-        context = cast("Context", SimpleNamespace(background=background, hub=hub, authenticator=None, writes=writes))
+        context = cast(
+            "Context",
+            SimpleNamespace(
+                background=background, hub=hub, authenticator=None, writes=writes, own=lambda _: Masks(lambda _: ())
+            ),
+        )
         for request in requests:
             IMPORT(context, cast("HttpRequest", request))
     assert (sorted(replied), most) == ([0, 1, 2, 3, 4], 1)

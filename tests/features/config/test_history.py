@@ -15,6 +15,7 @@ from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
 from nacos_core.node.features import ROUTES, make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, Outcome, read_outcome
+from nacos_core.server.masking import Masks
 from nacos_core.settings import load
 from support.skipping_nodes import Machine, on_machine
 
@@ -167,7 +168,7 @@ def test_page_size_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> 
     hub = SimpleNamespace(configs=world.hub.configs, connections=connections)
     parameters = {"dataId": KEY[2], "groupName": KEY[1], "pageSize": "500", "pageNo": "2"}
     request: Any = SimpleNamespace(connection=1, call=1, method="GET", headers={}, parameters=parameters)
-    context: Any = SimpleNamespace(hub=hub, authenticator=None, withholders={})
+    context: Any = SimpleNamespace(hub=hub, authenticator=None, withholders={}, own=lambda _: Masks(lambda _: ()))
     ROUTES.operations["GET", "/nacos/v3/admin/cs/history/list"].default.handle(context, request)
     page = msgspec.json.decode(bodies[0])["data"]
     assert [item["id"] for item in page["pageItems"]] == ["3", "2"]

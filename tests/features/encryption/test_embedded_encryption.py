@@ -33,7 +33,7 @@ async def test_many_starts_leave_few_segments(tmp_path: Path, monkeypatch: pytes
                 while len(list(data.glob("log/segment*"))) > 4:  # noqa: ASYNC110
                     await trio.sleep(0.02)
     assert len(list(data.glob("log/segment*"))) <= 4
-    with pytest.raises(StartError, match="data_key_file=FILE"):
+    with pytest.raises(StartError, match="give `data_key_file`"):
         async with nacos_core.open_node(port=None, data=data):
             pass
 

@@ -29,7 +29,7 @@ WAYS = {
     "request": "admission objections secrets rollout validation review conclusion orphans memory entry results log",
     "client": "admission secrets validation memory entry results log",
     "embedded": "admission secrets validation orphans memory entry log",
-    "node": "orphans memory entry log",
+    "node": "admission orphans memory entry log",
     "consequence": "review memory entry log",
     "forwarded": "memory entry",
 }

@@ -63,7 +63,7 @@ def _drops_settings(line: str, old: str, *, has_keys: bool, may_view: bool) -> b
     if len(kept) != 1:  # the official clients store settings as text, also under a name without an extension
         return bool(kept) and (has_keys or len(settings) * 2 > len(kept))
     setting = _SETTING.match(line)
-    return bool(may_view and setting and settings and setting[1] != settings[0][1])
+    return bool(may_view and setting and (setting[1] != settings[0][1] if settings else old.count('":') > 1))
 
 
 def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:

@@ -38,6 +38,6 @@ def test_blank_file_neither_prunes_nor_keeps_a_stored_content_in_silence(server,
     assert [bool(server.config.get(name)) for name in ("stored.yaml", "new.yaml")] == [True, False]
 
 
-def test_changed_file_with_a_repeated_key_is_refused_with_the_line(apply) -> None:
-    code, errors = apply({"stored.yaml": REPEATED + "more: 1\n"})
+def test_new_file_with_a_repeated_key_is_refused_with_the_line(apply) -> None:
+    code, errors = apply({"stored.yaml": REPEATED, "new.yaml": REPEATED})
     assert (code, "the key of line 1 is repeated, at line 3, column 1" in errors) == (1, True)

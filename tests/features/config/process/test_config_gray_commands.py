@@ -93,7 +93,7 @@ def test_formal_change_during_a_release_is_reported_and_protected(commands: Comm
     code, _, errors = commands.run("gray", "promote", "a.yaml")
     assert (code, "after the gray release began, and a promotion would undo that" in errors) == (1, True)
     assert commands.succeed("get", "a.yaml") == "v: 3"
-    commands.succeed("gray", "promote", "a.yaml", "--force")
+    commands.succeed("gray", "promote", "a.yaml", "--force=undoes-change")
     assert commands.succeed("get", "a.yaml") == "v: 2"
 
 

@@ -95,7 +95,7 @@ def test_stdin_loses_one_final_line_break(nacos: Commands, given: bytes, options
     ("arguments", "stdin", "reason"),
     [
         (("db.password", "--secret", "hunter2"), b"", "cannot be an argument"),
-        (("db.password", "hunter2"), b"", "is a secret: use `nacos-core value set db.password --secret"),
+        (("db.password", "hunter2"), b"", "db.password is a secret: give --secret"),
         (("db.password", "--secret=hunter2"), b"", "--secret"),
         (("db.password=hunter2", "--secret"), b"", "use letters"),
         (("db.password", "--secret", "a", "hunter2"), b"", "too many arguments"),
@@ -281,7 +281,8 @@ def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
 
         admin.ok("namespace", "protect", "public")
         change = ("value", "set", "db.password", "--secret")
-        assert "fill in 2 configurations" in ann.ok(*change, "--dry-run", stdin=b"rotated-9z")
+        assert "fill in 2 configurations" in ann.ok(*change, "--dry-run", "--review", "rotate", stdin=b"rotated-9z")
+        assert "--review" in ann.refused(*change, "--dry-run", stdin=b"rotated-9z")
         assert "--review" in ann.refused(*change, stdin=b"rotated-9z")
         id = json.loads(ann.ok(*change, "--review", "rotate", "--json", stdin=b"rotated-9z"))["request"]["changeId"]
         shown = admin.ok("changes", "show", id)

@@ -157,7 +157,7 @@ def test_existing_secret_is_reused_and_taken_name_avoided(nacos: Commands) -> No
 def test_text_at_a_harmless_key_moves_only_on_request(nacos: Commands) -> None:
     nacos.ok("config", "set", "copy.yaml", f"word: {SECRET}")
     rename = f"DEFAULT_GROUP/copy.yaml:1={NAME}"
-    assert f"--rename GROUP/DATA_ID:LINE={NAME}` moves it\n  DEFAULT_GROUP/copy.yaml:1" in nacos.refused(
+    assert f"--rename GROUP/DATA_ID:LINE={NAME} moves it\n  DEFAULT_GROUP/copy.yaml:1" in nacos.refused(
         *EXTRACT, "--yes", code=5
     )
     nacos.ok(*EXTRACT, "--yes", "--rename", rename)
