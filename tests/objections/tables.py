@@ -249,6 +249,12 @@ MISTAKES = {
         "invalid-syntax", "n.yaml", "spring:\n  datasource:\n    url:jdbc:h2:mem\n    username:root\n"
     ),
     "properties-in-yaml": whole("invalid-syntax", "k.yaml", "db.url=x\ndb.user=y\n"),
+    "error-text": whole("invalid-syntax", "p.properties", "Not Found\n"),
+    "error-status": whole("invalid-syntax", "k.yaml", "404: Not Found\n"),
+    "error-object": whole(
+        "invalid-syntax", "r.json", '{"message": "Not Found"}\n', prepare=lambda it: it.config.set("r.json", "[1]")
+    ),
+    "no-break-space-in-value": value("text-unfit", "pool", "7\xa0"),
     "merge-conflict": whole("conflict-marks", "p.properties", "<<<<<<< HEAD\na=1\n=======\na=2\n>>>>>>> x\n"),
     "emptied-key": key("empties", "name", "", lambda it: it.keys.set("k.yaml", "name", "shop"))._replace(
         line="config key set k.yaml name ''"
@@ -274,6 +280,7 @@ MISTAKES = {
     "content-before-schedule": whole("ends-change", "k.yaml", KEYS + "a: 1\n", prepare=schedule),
     "base-of-outdated-schedule": whole("ends-change", "k.yaml", KEYS, prepare=outdate_schedule),
     "plain-password": value("plain-secret", "redis.password", "hunter-two"),
+    "password-of-a-stage": value("plain-secret", "password.prod", "hunter-two"),
     "password-added-to-value": value("plain-secret", "url", "redis://:hunter-two@cache")._replace(
         prepare=lambda it: it.values.set("url", "redis://cache")
     ),
@@ -313,6 +320,7 @@ ORDINARY = {
     "apply-over-broken-file": folder(
         "", lambda it: (store_broken(it), exported_with("configs/k.yaml", MAVEN.replace("5", "6"))(it))
     ),
+    "number-about-passwords": value("", "pw.min", "8"),
     "commit-as-value": value("", "image.tag", "9fceb02d0ae598e95dc970b74767f19372d61af8"),
     "new-single-line": whole("", "greeting", "hello"),
     "changed-single-line": whole("", "greeting", "world", prepare=lambda it: it.config.publish("greeting", "hello")),

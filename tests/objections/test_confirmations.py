@@ -82,6 +82,24 @@ def test_one_answer_has_all_objections_and_each_needs_its_code(client):
         client.config.set("a.yaml", "a: [", force="false")
 
 
+def test_refusal_shows_each_cause_of_a_code(client, tmp_path):
+    client.values.set("word", "hunter-two", secret=True)
+    client.config.set("t.ini", "[db]\nword = ${{ word }}\n", values=True)
+    with pytest.raises(nacos_core.Objected, match=r"white space.*placeholder.*cannot carry"):
+        client.values.set("word", "a${b}Zk39 ", secret=True)
+    with zipfile.ZipFile(tmp_path / "all.zip", "w") as files:
+        for number in range(101):
+            files.writestr(f"G/a{number}.yaml", BROKEN)
+        files.writestr("G/z.yaml", "db:\n  url:h2\n")
+    with pytest.raises(nacos_core.Objected, match=r"would miss settings in \S*z\.yaml"):
+        client.config.import_archive(tmp_path / "all.zip")
+
+
+def test_byte_order_mark_of_json_is_named(client):
+    with pytest.raises(nacos_core.Objected, match="byte-order mark"):
+        client.config.set("a.json", "\ufeff[1]")
+
+
 def test_function_decides_on_the_objections(client):
     assert codes_of(lambda: client.config.set("a.yaml", BROKEN, force=lambda objections: False)) == ["invalid-syntax"]
     assert client.config.set("a.yaml", BROKEN, force=lambda objections: len(objections) == 1).state == "done"

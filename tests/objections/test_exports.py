@@ -42,3 +42,17 @@ def test_export_replaces_its_own_files_and_leaves_new_ones(client, tmp_path):
     (new := tmp_path / "nacos/configs/new.yaml").write_text("b: 1\n")
     client.config.export_folder(tmp_path / "nacos")
     assert (new.with_name("a.yaml").read_text(), new.exists()) == ("a: 3\n", True)
+
+
+@pytest.mark.parametrize(("name", "text"), [("configs/a.yaml", "a: 2\n"), ("values.yaml", "host: db2\n")])
+def test_edit_outside_of_git_stays_until_the_server_has_had_it(client, tmp_path_factory, name, text):
+    client.config.export_folder(folder := tmp_path_factory.mktemp("plain"))
+    (folder / name).write_text(text)
+    with pytest.raises(ConfigRefused, match="Apply it or move it away"):
+        client.config.export_folder(folder)
+    assert (folder / name).read_text() == text
+    client.config.apply(folder)
+    client.config.publish("a.yaml", "a: 3\n")
+    client.values.set("host", "db3")
+    client.config.export_folder(folder)
+    assert "3" in (folder / name).read_text()

@@ -66,11 +66,16 @@ def explain_unknown_code(codes: Iterable[object]) -> str:
     return ""
 
 
+def name_cause(objection: Objection) -> tuple[str, str]:
+    """Return the code and the kind. A confirmation covers all kinds of its code, so a refusal must show each."""
+    return objection.code, objection.arguments.get("kind", "")
+
+
 def list_lines(objections: Sequence[Objection]) -> list[Message]:
-    """Return a line for each of the first objections, and the number of the others. No code is left out."""
+    """Return a line for each of the first objections, and the number of the others. No cause is left out."""
     shown = list(objections[:_NAMED_COUNT_MAX])
     for each in objections[_NAMED_COUNT_MAX:]:
-        if all(each.code != other.code for other in shown):
+        if all(name_cause(each) != name_cause(other) for other in shown):
             shown.append(each)
     rest_count = len(objections) - len(shown)
     return [*shown, f"there are {rest_count} more objections"] if rest_count else [*shown]

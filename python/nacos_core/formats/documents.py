@@ -3,6 +3,7 @@
 import json
 import re
 import sys
+from codecs import BOM_UTF8
 from collections.abc import Callable
 from itertools import chain
 from typing import Any, Final
@@ -13,6 +14,7 @@ from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys
 
 _TOML_DEPTH_MAX: Final = 256
 """Below the limits of the parsers, which differ."""
+_HAS_BOM: Final = "a byte-order mark cannot stand here"
 _begins_list = re.compile(rb"(?>\s++|//[^\r\n]*+|/\*.*?\*/)*+\[", re.S).match
 _json_part = re.compile(rb'(?>[^"/]++|"(?>[^"\\]++|\\.)*+"?)++|(//[^\r\n]*+|/\*.*?\*/)|/\*.*+', re.S)
 
@@ -39,6 +41,8 @@ def decode_json(content: bytes, type: Any = Any) -> Any:
     except msgspec.ValidationError:  # its text has the names that lead to the number
         raise Malformed("a number is out of range") from None
     except msgspec.DecodeError as error:  # its texts are constant, but count bytes
+        if content.startswith(BOM_UTF8):
+            raise Malformed.within("", 0, _HAS_BOM) from None
         problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
         raise (explain_offset(content, int(offset), problem) if offset else Malformed(problem)) from None
 
@@ -66,7 +70,9 @@ def load_toml(text: str, read_float: Callable[[str], object] = float) -> dict[st
     try:
         table = tomllib.loads(text, parse_float=read_float)
     except ValueError as error:
-        raise explain_toml(error, text) from None
+        found = explain_toml(error, text)
+        is_bom = text.startswith("\ufeff") and str(found).endswith("line 1, column 1")
+        raise (Malformed.within("", 0, _HAS_BOM) if is_bom else found) from None
     except RecursionError:
         raise Malformed(TOO_DEEP) from None
     level: list[Any] = [table]

@@ -5,12 +5,12 @@ from typing import Final
 
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER, TYPED_HEADER
-from nacos_core.common.objections import OBJECTED, Objection, Typed, explain_objections, is_confirmed
+from nacos_core.common.objections import OBJECTED, Objection, Typed, explain_objections, is_confirmed, name_cause
 from nacos_core.errors import Coded, ConfigRefused
 from nacos_core.server.review_terms import wants_review
 
 OBJECTIONS_COUNT_MAX: Final = 100
-"""Of one code in one answer. So no code hides behind the objections of another."""
+"""Of one cause in one answer. So no cause hides behind the objections of another."""
 
 
 class Doubted(ConfigRefused, Coded):
@@ -46,13 +46,13 @@ def read_typed(request: HttpRequest | GrpcRequest) -> Typed | None:
 
 def select_unconfirmed(objections: Iterable[Objection], confirmed: frozenset[str]) -> list[Objection]:
     """Return the objections that still need a confirmation, each once."""
-    by_code: dict[str, list[Objection]] = {}
+    by_cause: dict[tuple[str, str], list[Objection]] = {}
     for each in objections:
         if not is_confirmed(each.code, confirmed):
-            known = by_code.setdefault(each.code, [])
+            known = by_cause.setdefault(name_cause(each), [])
             if len(known) < OBJECTIONS_COUNT_MAX and each not in known:
                 known.append(each)
-    return [each for known in by_code.values() for each in known]
+    return [each for known in by_cause.values() for each in known]
 
 
 def require_confirmed(objections: Sequence[Objection], confirmed: frozenset[str]) -> None:

@@ -36,6 +36,10 @@ export const t = textsOf({
     "Spring takes a part of the secret {name} for a placeholder or an expression. Choose one without braces.",
     "Spring 会把敏感值 {name} 的一部分当作占位符或表达式。请使用不含花括号的值。",
   ],
+  "text-unfit-no-break": [
+    "The value {name} begins or ends with a no-break space, which becomes a part of its text.",
+    "变量 {name} 的开头或结尾有不间断空格，它会成为文本的一部分。",
+  ],
   "text-unfit-space": [
     "The secret {name} begins or ends with white space, which nobody can see later.",
     "敏感值 {name} 的开头或结尾有空白字符，之后将无人能看到。",

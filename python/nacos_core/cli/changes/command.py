@@ -105,7 +105,9 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         return
 
     difference = client.changes.diff(id)
-    lines["undo"] = found.obstacle.text if found.obstacle else out.spell(action("changes undo", id))
+    codes = tuple(sorted({each.code for each in found.objections})) or None
+    lines["undo"] = found.obstacle.text if found.obstacle else out.spell(action("changes undo", id, force=codes))
+    lines["objections to the undo"] = "; ".join(each.text for each in found.objections)
     out.result(out.merge(found, difference=difference))
     review.print_named(out, lines.items())
     out.text("")

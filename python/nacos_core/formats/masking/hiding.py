@@ -57,13 +57,19 @@ def is_evident_secret(name: str, text: str, known: Collection[str] = ()) -> bool
     """
     if hide_value(name, text, known) == text:
         return False
-    if len(text) > HIDING_CHARACTERS_MAX or is_secret(ROOT.child(name).role, text) or has_issued_key(text):
+    if len(text) > HIDING_CHARACTERS_MAX or is_secret(_find_own_role(name), text) or has_issued_key(text):
         return True
     try:
         with limited(effort.STEPS_COUNT_MAX):
             return bool(scan_text(text, "", finds_random=False) or find_known(text, known))
     except TooMuchWork:
         return True
+
+
+def _find_own_role(name: str) -> Role:
+    """Return the role of a name, but only a doubt if it comes from an earlier part alone, as in ``pw.min``."""
+    role, last = ROOT.child(name).role, ROOT.child(name.rpartition(".")[2])
+    return Role.DOUBTFUL if role is Role.SECRET and last.last_word and last.role is Role.ORDINARY else role
 
 
 def hide_pair(

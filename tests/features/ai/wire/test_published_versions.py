@@ -8,6 +8,7 @@ import pytest
 from features.ai.wire.test_mcp_over_http import TOOLS, Registry, local
 from nacos_core import Objected, connect
 from nacos_core.cli.changes.rows import describe_change
+from support.commands import Commands
 from support.reviews import User
 from support.wire.client import HttpAnswer, call_http
 
@@ -74,6 +75,9 @@ def test_undo_of_a_release_needs_a_confirmation(registry: Registry) -> None:
         with pytest.raises(Objected) as refused:
             client.changes.undo(change["changeId"])
     assert [each.text for each in refused.value.objections] == [DROPS, MOVES]
+    shown = Commands(f"http://127.0.0.1:{registry.port}").ok("changes", "show", change["changeId"])
+    assert f"changes undo {change['changeId']} --force=published-version" in shown
+    assert DROPS in shown
     assert latest(registry) == "3.0.0"
 
 

@@ -92,6 +92,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
     for each in ("dev", "prod"):
         remedy = f"nacos-core value set db.password --secret --namespace {each} --server http://"
         assert f"{each}/db.password is missing: `{remedy}" in printed
+    assert printed.count("value set") == printed.count("--secret")
     assert len(json.loads(new.run("config", "plan", new.path, "--json", "--no-check").out)["missingSecrets"]) == 2
     new.set_secrets()
     assert "Applied as change-" in new.ok("config", "apply", new.path), "the mask is too short for the schema"
@@ -133,7 +134,7 @@ def test_values_and_templates_change_together(team: Team, options: tuple[str, ..
             {f"{COMMON}/app.yaml": "a: ${{ typo }}"},
             "the value dev/typo is missing for dev/DEFAULT_GROUP/app.yaml: add it",
         ),
-        ({f"{COMMON}/app.yaml": "a: ${{ dev/pool }}"}, "dev must have it and share it"),
+        ({f"{COMMON}/app.yaml": "a: ${{ dev/pool }}"}, "value share pool NAMESPACE... --namespace dev"),
         ({f"{COMMON}/app.yaml": "${{ pool }}: 1"}, "cannot be filled in"),
         (
             {

@@ -287,7 +287,7 @@ def _warn_of_server(server: AnyServer, found: Plan, forecast: Forecast, opened: 
     """Name the meetings that the list of open changes lacks, and say if the server cannot apply a plan as a whole."""
     listed = {each.id for each in opened} | {each.arguments.get("id") for each in forecast.objections}
     yield from list_conflicts(each for each in forecast.meetings if each.id not in listed)
-    if forecast.refusal:
+    if forecast.refusal and not found.values.errors:  # those know the folder, and so the right remedy
         yield f"the server will refuse this apply: {forecast.refusal}"
     if not found.is_atomic:
         yield f"{_NOT_ATOMIC} ({server.kind})"

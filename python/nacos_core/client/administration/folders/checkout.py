@@ -103,6 +103,11 @@ def list_uncommitted(root: Path) -> set[Path]:
     return _list_tracked(root, "--modified --others --exclude-standard", b"") - {root}
 
 
+def is_in_repository(root: Path) -> bool:
+    """Return whether Git may have the files of a folder."""
+    return _find_repository(root.resolve()) is not None
+
+
 def _find_repository(path: Path) -> Path | None:
     return next((each for each in (path, *path.parents) if (each / ".git").exists()), None)
 

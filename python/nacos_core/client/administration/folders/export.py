@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from hashlib import md5
 from itertools import islice
 from pathlib import Path
 
@@ -17,9 +18,9 @@ from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.any_server.model import Config
-from nacos_core.client.any_server.server import AnyServer, open_server
-from nacos_core.client.errors import AccessDenied, NotFound
-from nacos_core.client.values import list_values
+from nacos_core.client.any_server.server import AnyServer, open_server, run_all
+from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.client.values import list_values, read_value
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
 from nacos_core.common.wording import Message, Parameter, action, join
@@ -39,6 +40,7 @@ type _Item = dict[str, str | None]
 
 _SUSPECTS_COUNT = 20
 """The search for secrets is slow, and the refusal names only a few files. So it ends when it has found this many."""
+_EVENTS_COUNT = 100
 _WINDOWS_PATH_CHARACTERS_MAX = 247
 """Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
 
@@ -75,7 +77,7 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
     else:
         _refuse_passwords(folder, read)
     notes, (old, new) = exports.read(root), _pair_texts(folder, read, prunes=prunes)
-    _refuse_losses(folder, {key: old[key] for key in exports.list_differing(old, new)}, notes)
+    await _refuse_losses(server, folder, {key: old[key] for key in exports.list_differing(old, new)}, notes)
 
     count = 0
     for namespace, current in read.configs.items():
@@ -103,13 +105,33 @@ def _pair_texts(folder: SeedFolder, read: _Read, *, prunes: bool) -> tuple[dict[
     return {key: text for key, text in exports.list_texts(folder).items() if is_reached(key)}, new
 
 
-def _refuse_losses(folder: SeedFolder, replaced: dict[Key, str], notes: exports.Notes) -> None:
+async def _refuse_losses(server: AnyServer, folder: SeedFolder, replaced: dict[Key, str], notes: exports.Notes) -> None:
     """Whoever exports a change of the server often has other work in the folder."""
-    edited = (key for key, text in replaced.items() if not notes.is_written(key, text))
-    paths = {folder.value_paths[key[0]] if key[1] == VALUE_GROUP else folder.paths[key] for key in edited}
-    if paths and (lost := sorted(map(str, paths & checkout.list_uncommitted(folder.path)))):
-        why = f"the export would replace or delete work that Git does not have: {name_some(lost)}"
-        raise ConfigRefused(f"nothing was written, because {why}. Commit or stash it, or export into another folder")
+    edited = [key for key, text in replaced.items() if not notes.is_written(key, text)]
+    paths = {key: folder.value_paths[key[0]] if key[1] == VALUE_GROUP else folder.paths[key] for key in edited}
+    if checkout.is_in_repository(folder.path):
+        lost = set(paths.values()) & checkout.list_uncommitted(folder.path) if paths else set()
+        remedy = "Commit or stash it"
+    elif not notes.written:
+        return  # an edit cannot be told from the file of an older export
+    else:
+        had = await run_all(lambda key: _has_had(server, key, replaced[key]), edited)
+        lost = {paths[key] for key, is_kept in zip(edited, had, strict=True) if not is_kept}
+        remedy = "Apply it or move it away"
+    if lost:
+        why = f"the export would replace or delete work that Git does not have: {name_some(sorted(map(str, lost)))}"
+        raise ConfigRefused(f"nothing was written, because {why}. {remedy}, or export into another folder")
+
+
+async def _has_had(server: AnyServer, key: Key, text: str) -> bool:
+    """Return whether the recent history of an item has a text, as after an apply of the folder."""
+    with suppress(ServerRefused):
+        if key[1] == VALUE_GROUP:
+            return any(each.text == text for each in (await read_value(server.admin, key[0], key[2])).history)
+        query = plan.query_of(key) | {"pageNo": "1", "pageSize": str(_EVENTS_COUNT)}
+        events = await server.admin.request("GET", "/nacos/v3/admin/cs/history/list", query)
+        return md5(text.encode(), usedforsecurity=False).hexdigest() in (it.get("md5") for it in events["pageItems"])
+    return False
 
 
 def _has_leftovers(folder: SeedFolder, namespace: str, read: _Read) -> bool:

@@ -31,7 +31,7 @@ from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
 from nacos_core.domain.config.objections import CONFLICT_MARKS
 from nacos_core.domain.config.rules import read_values
-from nacos_core.domain.values.references import find_reference
+from nacos_core.domain.values.references import find_reference, list_fillable
 from nacos_core.errors import SettingsError
 from nacos_core.formats.content_types import format_of, type_of_name, type_of_new_template
 from nacos_core.formats.difference import unified
@@ -516,8 +516,9 @@ def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
         if (
             not is_objected
             and "values" not in folder.items.get(key, {})
-            and (reference := find_reference(config.content))
+            and (references := list_fillable(config.content, format_of(key[2], config.type)))
         ):
+            reference = f"${{{{ {references[0][3:-2]} }}}}"
             effect = "new namespaces and tests would get" if config.values else "clients get"
             remedy = "give its item in the metadata `values: true`, or `values: false` if that is meant"
             warnings[folder.paths[key]] = f"is not marked as a template, so {effect} {reference} as it is: {remedy}"

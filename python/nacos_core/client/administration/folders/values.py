@@ -127,9 +127,8 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
     if old is None and new.is_secret:
         plan.missing_secrets.append(key)
     elif old is not None and old.secret and not new.is_secret:
-        remedy = (
-            t"write {{secret: true}} instead. If that text is the secret, also change it with {action('value set')}"
-        )
+        change = describe_setting(*key)
+        remedy = t"write {{secret: true}} instead. If that text is the secret, also change it with {change}"
         plan.errors.append(t"{step.name} is a secret, but {folder.value_paths[key[0]]} gives it a text: {remedy}")
     elif old is None or to_seed(old) != new:
         plan.steps.append(step)
@@ -201,7 +200,8 @@ def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey
         if all(each.startswith(f"{key[0]}/") for each in users):
             remedy = t"add it to {locate_values(folder.path, key[0])}, or for a secret: {describe_setting(*key)}"
         else:
-            remedy = t"{key[0]} must have it and share it, with sharedWith or {action('value share')}"
+            share = action("value share", key[1], rest="NAMESPACE...", namespace=key[0])
+            remedy = t"{key[0]} must have it and share it: name all its namespaces in sharedWith, or with {share}"
         yield t"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"
     for step in plan.steps:
         if users := [each.name for each in plan.users[step.key] if not step.is_known_in(each.namespace)]:

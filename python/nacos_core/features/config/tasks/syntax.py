@@ -20,8 +20,8 @@ from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResul
 from nacos_core.server.authorization import may, may_view
 from nacos_core.server.context import Context, Request
 
-_FAULTLESS: Final = b"{}"
-"""It has keys in each format, and excuses no slip. A content that may replace it may replace any."""
+_FAULTLESS: Final = b'{"": 0}'
+"""It has a key in each format, and excuses no slip. A content that may replace it may replace any."""
 
 
 class _Planned(NamedTuple):
