@@ -261,6 +261,9 @@ MISTAKES = {
     ),
     "emptied-value": value("empties", "host", "")._replace(prepare=lambda it: it.values.set("host", "db1")),
     "unfilled-reference": whole("unfilled-reference", "db.yaml", REFERRING),
+    "uncommented-reference": whole(
+        "unfilled-reference", "db.yaml", "a: ${{ a }}\n", prepare=lambda it: it.config.set("db.yaml", "# a: ${{ a }}\n")
+    ),
     "plain-cipher": whole("unencrypted", "cipher-aes-db.yaml", KEYS),
     "schema-for-text": whole(
         "schema-unenforced", "notes", "x", options="--schema schema.json", query={"schema": SCHEMA}, schema=SCHEMA
@@ -341,6 +344,7 @@ ORDINARY = {
     "literal-reference": whole(
         "", "ci.yaml", REFERRING, options="--no-values", query={"values": "false"}, values=False
     ),
+    "reference-in-comment": whole("", "k.yaml", KEYS + "# use ${{ name }} for values\n"),
     "edit-beside-literal-reference": whole(
         "", "ci.yaml", REFERRING + "a: 1\n", prepare=lambda it: it.config.publish("ci.yaml", REFERRING)
     ),

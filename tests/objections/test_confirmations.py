@@ -150,6 +150,17 @@ def test_plan_lists_the_objections_of_client_and_node_beside_its_errors(server, 
     ]
 
 
+def test_objections_to_a_common_file_name_namespaces_and_references(client, tmp_path):
+    (configs := tmp_path / "common/shop/configs").mkdir(parents=True)
+    (configs.parent / "namespaces.yaml").write_text("[dev, prod]")
+    (configs / "a.yaml").write_text("a: ${{ a }}\nb: ${{ shop/b | url }}  # or ${{ c }}\n")
+    assert [each.text for each in client.config.plan(tmp_path).objections] == [
+        f"{each}/DEFAULT_GROUP/a.yaml is no template, so clients would get "
+        "${{ a }}, ${{ shop/b|url }} as it is written"
+        for each in ("dev", "prod")
+    ]
+
+
 def test_stored_fault_is_excused_only_for_a_user_who_may_see_it():
     """Otherwise the answer would tell a mere writer whether a guess resembles the stored content."""
     with stopped.server(auth=True) as server, server.client(request_timeout_seconds=PATIENCE_S) as admin:

@@ -4,11 +4,11 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.objections import Objection, Typed
 from nacos_core.common.wording import Parameter, action
-from nacos_core.domain.values.references import list_references
-from nacos_core.formats.content_types import DEFAULT_TYPE, find_keyed_format
+from nacos_core.domain.values.references import list_fillable
+from nacos_core.formats.content_types import DEFAULT_TYPE, find_keyed_format, format_of
 
 if TYPE_CHECKING:
     from nacos_core.domain.config.archive import Archive
@@ -20,11 +20,17 @@ LINE_BYTES_MAX: Final = 4096
 """Nobody types a longer line."""
 CONFLICT_MARKS: Final = re.compile(r"^<{7} .*$\n(?:(?!<{7} ).*\n)*?>{7} ", re.MULTILINE)
 
+_REFERENCES_COUNT_MAX: Final = 10
 _RELATIVE_PATH: Final = re.compile(r"@?\.\.?[/\\]\S+|@[\w/~-]\S*\.[a-z]+")
 """The at sign is how curl names a file."""
 _PATH: Final = re.compile(r"(?:[A-Z]:)?[\w./\\~-]+\.[a-z]+")
 _SETTING: Final = re.compile(r"([\w.@\[\]-]+)\s*(?:=(?!=*\Z)|:\s)")
 """``KEY=VALUE`` or ``KEY: VALUE``. Base64 ends with the same sign as the first."""
+
+
+def name_config(key: Key) -> str:
+    """Return a name that tells the items of an apply apart. A common file is one item in each of its namespaces."""
+    return key[2] if key[:2] == (DEFAULT_NAMESPACE, DEFAULT_GROUP) else "/".join(key)
 
 
 def object_to_line(
@@ -66,11 +72,13 @@ def _drops_settings(line: str, old: str, *, has_keys: bool, may_view: bool) -> b
     return bool(may_view and setting and (setting[1] != settings[0][1] if settings else old.count('":') > 1))
 
 
-def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
+def object_to_references(key: Key, type: str, new: str, old: str) -> Iterator[Objection]:
     """Object to a content that is no template, but has a reference that the plain content ``old`` did not have."""
-    if added := sorted(set(list_references(new)) - set(list_references(old))):
-        reference = f"${{{{ {added[0][3:-2]} }}}}"
-        text = f"{key[2]} is no template, so clients would get {reference} as it is written"
+    format = format_of(key[2], type)
+    if added := sorted(set(list_fillable(new, format)) - set(list_fillable(old, format))):
+        reference = ", ".join(f"${{{{ {each[3:-2]} }}}}" for each in added[:_REFERENCES_COUNT_MAX])
+        reference += ", ..." if len(added) > _REFERENCES_COUNT_MAX else ""
+        text = f"{name_config(key)} is no template, so clients would get {reference} as it is written"
         fill, keep = Parameter("values", True), Parameter("values", False)
         remedy = t"{fill} fills it in, and {keep} keeps the text (in a folder: `values: true` or `false`)"
         yield Objection.of("unfilled-reference", text, remedy, "/".join(key), {"reference": reference})
@@ -79,14 +87,14 @@ def object_to_references(key: Key, new: str, old: str) -> Iterator[Objection]:
 def object_to_conflict(key: Key, new: str, old: str) -> Iterator[Objection]:
     """Object to the marks of a merge conflict that ``old`` did not have. In properties they are no error of syntax."""
     if CONFLICT_MARKS.search(new) and not CONFLICT_MARKS.search(old):
-        text = f"{key[2]} has the marks of a merge conflict"
+        text = f"{name_config(key)} has the marks of a merge conflict"
         yield Objection("conflict-marks", text, "keep the right lines between <<<<<<< and >>>>>>>", "/".join(key))
 
 
 def object_to_plain_text(key: Key) -> Iterator[Objection]:
     """Object to a new configuration without an encrypted data key if its name promises an encryption."""
     if key[2].startswith(ENCRYPTED_PREFIX):
-        text = f"the name {key[2]} promises an encryption, but its content would be stored as plain text"
+        text = f"the name {name_config(key)} promises an encryption, but its content would be stored as plain text"
         remedy = "publish it with a client that has the encryption plugin, or move its passwords into secrets"
         yield Objection("unencrypted", text, remedy, "/".join(key))
 
@@ -94,7 +102,7 @@ def object_to_plain_text(key: Key) -> Iterator[Objection]:
 def object_to_syntax(key: Key, type: str, why: str) -> Objection:
     """Return the objection to a content that does not parse."""
     remedy = f"correct it, or give it the type {DEFAULT_TYPE} if its readers take another syntax"
-    text = f"{key[2]} is not valid {type}: {why}"
+    text = f"{name_config(key)} is not valid {type}: {why}"
     return Objection("invalid-syntax", text, remedy, "/".join(key), {"type": type, "why": why})
 
 

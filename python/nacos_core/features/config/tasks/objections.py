@@ -92,11 +92,11 @@ class Objector:
                 yield from objections.object_to_conflict(edit.key, new.content.decode(), before)
             if b"${{" in new.content and not new.is_template and not _is_marked_plain(request, edit):
                 plain, write.reads_content = old.text if old and is_visible and not old.values else "", True
-                yield from objections.object_to_references(edit.key, new.content.decode(), plain)
+                yield from objections.object_to_references(edit.key, new.type, new.content.decode(), plain)
         schema = new.schema if new.schema_source == "command" and (old is None or old.schema != new.schema) else None
         is_copy = write.label is not None or isinstance(write.command, ApplyChanges)  # it may have a remark of Nacos
         if schema and (is_schema(schema) or not is_copy) and (why := explain_unenforced(schema, new.type)):
-            text = f"the schema of {edit.data_id} would check nothing, because {why}"
+            text = f"the schema of {objections.name_config(edit.key)} would check nothing, because {why}"
             remedy = t"attach a JSON Schema, and give the type with {Parameter('type')}"
             yield Objection.of("schema-unenforced", text, remedy, "/".join(edit.key), {"type": new.type})
 

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from nacos_core.common.objections import Objection
-from nacos_core.domain.config.objections import object_to_syntax
+from nacos_core.domain.config.objections import name_config, object_to_syntax
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.tasks.verdicts import Verdicts, find_deadline
@@ -80,7 +80,7 @@ class SyntaxCheck:
             if verdict is ValidationResult.UNKNOWN:
                 yield object_to_syntax(key, subject.type, f"it cannot be checked, because {why}")
             elif verdict is ValidationResult.SLIP:
-                text = f"applications would miss settings in {subject.data_id}: {why}"
+                text = f"applications would miss settings in {name_config(key)}: {why}"
                 yield Objection(
                     "invalid-syntax", text, "correct the content", "/".join(key), {"kind": "keys", "why": why}
                 )
