@@ -24,7 +24,8 @@ from nacos_core.cli.shared.remote import connected, live_names, namespace_option
 from nacos_core.cli.shared.writing import WAITING_EPILOG, force_option, in_steps, wait_option
 from nacos_core.client.administration.notes import PENDING, format_time
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.common.wording import action
+from nacos_core.common.objections import name_confirmation
+from nacos_core.common.wording import Action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -105,8 +106,8 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
         return
 
     difference = client.changes.diff(id)
-    codes = tuple(sorted({each.code for each in found.objections})) or None
-    lines["undo"] = found.obstacle.text if found.obstacle else out.spell(action("changes undo", id, force=codes))
+    force = (name_confirmation(each.code for each in found.objections),) if found.objections else ()
+    lines["undo"] = found.obstacle.text if found.obstacle else out.spell(Action("changes undo", (id,), force))
     lines["objections to the undo"] = "; ".join(each.text for each in found.objections)
     out.result(out.merge(found, difference=difference))
     review.print_named(out, lines.items())

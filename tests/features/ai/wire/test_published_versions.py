@@ -70,12 +70,12 @@ def test_import_of_nacos_meets_no_objection(registry: Registry) -> None:
 
 def test_undo_of_a_release_needs_a_confirmation(registry: Registry) -> None:
     registry.call("PUT", serverSpecification=local(NAME, "3.0.0"))
-    with connect(f"127.0.0.1:{registry.port}", namespace=registry.namespace) as client:
+    with connect(address := f"127.0.0.1:{registry.port}", namespace=registry.namespace) as client:
         change = send(registry, "GET", "/nacos/v3/console/change/list").json["data"]["changes"][0]
         with pytest.raises(Objected) as refused:
             client.changes.undo(change["changeId"])
     assert [each.text for each in refused.value.objections] == [DROPS, MOVES]
-    shown = Commands(f"http://127.0.0.1:{registry.port}").ok("changes", "show", change["changeId"])
+    shown = Commands(f"http://{address}").ok("changes", "show", change["changeId"])
     assert f"changes undo {change['changeId']} --force=published-version" in shown
     assert DROPS in shown
     assert latest(registry) == "3.0.0"
