@@ -113,6 +113,12 @@ def test_plain_difference_has_only_changed_lines(old: str, new: str) -> None:
         ('{\n "jwt": "§"\n}', '{\n "jwt": "§",\n "pool": 6\n}', [' "jwt": ...,', ' "pool": 6']),
         ('{"jwt":"§","pool":5}', '{"jwt":"§","pool":6}', ['{"jwt":...,"pool":6}']),
         ('{"a":["§"],"h":"old-host"}', '{"a":["§"],"h":"new-host"}', ['{"a":[...],"h":"new-host"}']),
+        (
+            '{"pin":12345 /**/,"n":5, /**/ "m":1}',
+            '{"pin":12345 /**/,"n":6, /**/ "m":1}',
+            ['{"pin":... /**/,"n":6, /**/ "m":1}'],
+        ),
+        ('{"pool":{"jwt":"§","max":5}}', '{"pool":{"jwt":"§","max":6}}', ['{"pool":{"jwt":...,"max":6}}']),
         ("a: {jwt: §, pool: 5}", "a: {jwt: §, pool: 6}", ["a: {jwt: ..., pool: 6}"]),
         ("a = {pool = 5, jwt = '§'}", "a = {pool = 6, jwt = '§'}", ["a = {pool = 6, jwt = ...}"]),
         ("<a><jwt>§</jwt><p>5</p></a>", "<a><jwt>§</jwt><p>6</p></a>", ["<a><jwt>...</jwt><p>6</p></a>"]),

@@ -1,6 +1,6 @@
 """Finds the secrets in sentences: the reasons that people give, and comments (docs/reference/masking.md).
 
-A sentence often mentions a token or a password. So only a single word directly after such a name counts, besides the
+A sentence often mentions a token or a password. So only a single word after such a name counts, besides the
 shapes that give a secret away anywhere.
 """
 
@@ -12,7 +12,7 @@ from typing import Final
 from nacos_core.common.patterns import compile_later
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.known_texts import Span, find_known
-from nacos_core.formats.masking.secret_names import Role, find_random, find_role, is_secret, is_secret_name
+from nacos_core.formats.masking.secret_names import Role, find_random, find_role, is_secret, is_secret_name, is_topic
 from nacos_core.formats.masking.secret_patterns import has_hint, scan_shapes
 
 MASK: Final = "******"
@@ -24,13 +24,16 @@ _LEAD_CHARACTERS: Final = 400
 
 _named = compile_later(
     r"(?<![\w.-])(?P<name>(?:(?i:api|access|secret|private) )?[\w.-]++)[\"']?"
-    r"(?: *+(?P<sign>[:=\uff1a]) *+| (?:is|was|to) )"
+    r" *+(?P<sign>[:=\uff1a]) *+"
     r"(?=(?:\"(?P<double>[^\"\n]++)\"|'(?P<single>[^'\n]++)'|(?P<word>[!-~]++)(?![^\W\d_]))(?P<rest> ++\w)?)"
 )
 _is_digest = re.compile(r"[\da-fA-F_/-]++|\w*+[-_/][\da-f]++").fullmatch
 """People name commits and images by them."""
 _is_word = re.compile(r"[A-Z]?[a-z-]++[.,;:!?)]*+").fullmatch
-_is_topic = re.compile(r"(?i)(?:token|auth|authorization|credential)s?\Z").search
+_is_pointer = re.compile(
+    r"(?i:see|ask|contact|from|stored|provided|generated|issued|injected)(?> [A-Z]?[a-z]++,?)++\.?\s*+"
+).fullmatch
+"""It says where the password is. Other words after ``password:`` may be a passphrase."""
 _is_mixed = re.compile(r"(?=[!-~]*?\d)(?=[!-~]*?[A-Za-z])[!-~]{7,}+").fullmatch
 _is_token = re.compile(r"[!-~]++").fullmatch
 _comment_sign = compile_later(r"(?:(?:^\s*+|\s)[#;!]|(?:^\s*+)?(?://|/\*|<!--))[#\s*-]*+")
@@ -71,12 +74,10 @@ def find_in_prose(text: str) -> Iterator[Span]:
         value = found[group]
         if find_role(found["name"]) is not Role.SECRET or not is_secret(Role.SECRET, value.rstrip(".,;)")):
             continue
-        if not found["sign"]:
-            is_meant = group != "word" or bool(_is_mixed(value))
-        elif group == "word" and found["sign"] != "=" and _is_word(value):
-            is_meant = not found["rest"] and not _is_topic(found["name"])
+        if group == "word" and found["sign"] != "=" and _is_word(value):
+            is_meant = not found["rest"] and not is_topic(found["name"])
         else:
-            is_meant = is_secret(Role.DOUBTFUL, value) or not _is_topic(found["name"])
+            is_meant = is_secret(Role.DOUBTFUL, value) or not is_topic(found["name"])
         if is_meant:
             yield found.span(group)
 
@@ -96,6 +97,7 @@ def find_sentence(text: str, secret: Span, *, is_in_comment: bool) -> int | None
     if not lead.strip() or _has_markup(lead):
         return None
     setting = _setting.fullmatch(lead) or _default.fullmatch(lead)
-    if setting and (_is_token(value) or (setting["sign"] and is_secret_name(setting["key"]))):
+    is_named = setting and setting["sign"] and is_secret_name(setting["key"])
+    if (setting and _is_token(value)) or (is_named and ("=" in lead or not _is_pointer(value))):
         return None
     return secret[0] - len(lead)

@@ -73,7 +73,8 @@ _ends_as_key = re.compile(r"(?<!mon)(?<!tur)keys?\Z").search
 _ends_as_name = re.compile(rf"\b(?:{_NAMING_KINDS}) ?keys?\Z").search
 _ends_as_public = re.compile(r"(?:(?:pub(?:lic)?|site) ?keys?|\b(?:app|client|uu)?ids?|\bnamespace|\bimage)\Z").search
 _ends_in_doubt = re.compile(r"\b(?:identity|auth ?code|user info|ak|signature|cookie|pepper)\Z").search
-_is_harmless_word = re.compile(rf"(?:{_HARMLESS_WORDS})s?").fullmatch
+is_harmless_word = re.compile(rf"(?:{_HARMLESS_WORDS})s?").fullmatch
+is_topic = re.compile(r"(?i)(?:token|auth|authorization|credential)s?\Z").search
 _counts_tokens = re.compile(r"\b(?:max|min|total|budget|input|output|completion|prompt) ?(?:\w+ )?tokens?\Z").search
 _is_value_word = re.compile(r"values?|default(?:[-_]?value)?", re.I).fullmatch
 
@@ -178,7 +179,7 @@ def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
     if not words:
         return word_before, None
     last, text = words[-1], " ".join((word_before, *words))
-    if _is_harmless_word(last) or _counts_tokens(text) or text.endswith("public key token"):
+    if is_harmless_word(last) or _counts_tokens(text) or text.endswith("public key token"):
         return last, Role.ORDINARY
     if _ends_as_secret(text):
         return last, Role.SECRET

@@ -16,8 +16,10 @@ from nacos_core.formats.masking.secret_names import (
     Role,
     find_random,
     find_role,
+    is_harmless_word,
     is_secret,
     is_secret_name,
+    is_topic,
     match_any,
 )
 
@@ -36,6 +38,8 @@ _PAIR_DISTANCE_CHARACTERS: Final = 500
 _WINDOW_CHARACTERS: Final = 4096
 """Searched at once for a word. A search holds the interpreter, so a long one would delay the heartbeats of a leader."""
 _WORD_CHARACTERS: Final = 32
+_SENTENCE_CHARACTERS: Final = 160
+"""Distance within which a word of a sentence belongs to a password word."""
 
 _hint = compile_later(match_any((*_WORDS, "@", "bearer", r"-(?<=\s-)[apu]", "{cipher", r"enc\(", "$[1256a]", "\\u")))
 _long_word = compile_later(r"(?<![\w+/-])[\w+/-]{16}")
@@ -100,6 +104,21 @@ _host = compile_later(r"@(?!sha\d)[\w.-]++:\d")
 _user = compile_later(r"(?<![^\s=,\"'>])(?!jdbc)[\w.%-]++[:/](?!//)(\S++)\Z")
 _go_address = compile_later(r"(?<!\S)\S*?@(?:tcp|unix)\(")
 _private_key = compile_later(r"---- ?BEGIN [A-Z\d ]{0,30}PRIVATE KEY[A-Z ]{0,9}-++(.*?)(?:-{4,5} ?END|\Z)", re.S)
+_mention = compile_later(rf"(?:{match_any((*SECRET_WORDS, 'key'))})(?a:\w{{0,9}}+)(?=[,:]? |[^\0-~])")
+_verb = compile_later(r"(?i)(?<![\w.-])(?:pin|pass) (?!is |was )")
+_sentence = compile_later(r" ?(?P<next>[a-z]*+)(?>[^\r\n.;\u3002\uff1b]++|[.;](?=[!-~]))*+")
+_linked = compile_later(
+    r"(?:(?P<link>(?i:\b(?:is|was|to|now|be|from(?= \S++ to ))) |[:=] |[-=]>|[为是成从由到\u2192\uff1a])|\A) *+"
+    r"(?=\"(?P<double>[^\"]{7,}+)\"|'(?P<single>[^']{7,}+)'|(?P<word>[!-~]*[^\W_][!#-&*+=?@^~]*+))",
+    re.ASCII,
+)
+"""A word directly after a password word, or after one that announces a value."""
+_has_sign = re.compile(r"[\d!-'*@^]").search
+"""A digit, a symbol or a quote, without which a sentence has no password."""
+_is_unusual = re.compile(
+    r"(?![A-Z]++-\d++\Z|\d++[a-z]{1,7}\Z|\d{4}-\d\d-)(?=.*?[A-Za-z])(?=.*?(?:\d|[!#$%&*@^].)).{7,}"
+).fullmatch
+"""Letters with digits or symbols, except in a ticket, an amount or a date."""
 
 
 def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
@@ -128,10 +147,11 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
 
 
 def scan_shapes(text: str) -> Iterator[Span]:
-    """Yield the secrets that need no key before them: in addresses, in commands, and private keys."""
+    """Yield the secrets that need no key before them: in addresses, commands and sentences, and private keys."""
     spend(20 + len(text) // 2)
     for scan in (_scan_addresses, _scan_bearers, _scan_private_keys, _scan_commands, _scan_options):
         yield from scan(text)
+    yield from _scan_sentences(text)
 
 
 def has_hint(text: str) -> bool:
@@ -257,6 +277,32 @@ def _scan_commands(text: str) -> Iterator[Span]:
             yield _without_quotes(text, *found.span(1))
 
 
+def _scan_sentences(text: str) -> Iterator[Span]:
+    """Yield the passwords in sentences such as ``the password changed from hunter-1 to hunter-2``."""
+    at = 0
+    while name := _search(_mention, text, at):
+        at = name.end()
+        spend(2)
+        sentence = _sentence.match(text, at, at + _SENTENCE_CHARACTERS)
+        assert sentence, "the pattern matches every text"
+        if not _has_sign(sentence[0]) or is_harmless_word(sentence["next"]) or _verb.match(text, name.start()):
+            continue
+        if find_role(text[max(name.start() - 12, 0) : at]) is not Role.SECRET:  # with `api` before `key`
+            continue
+        spend(len(sentence[0]) // 2)
+        is_password = not is_topic(name[0])  # most sentences about tokens give none away
+        for found in _linked.finditer(sentence[0]):
+            group = next(each for each in ("double", "single", "word") if found[each])
+            value, (start, end) = found[group], found.span(group)
+            if found["link"] and is_password:
+                is_meant = _is_unusual(value) or group != "word" or (value.isdecimal() and len(value) >= 6)
+            else:
+                is_meant = _is_unusual(value) if found["link"] or is_password else False
+            if is_meant and is_secret(Role.KEY, value) and "://" not in value:
+                is_cut = at + end + 1 >= sentence.end() == at + _SENTENCE_CHARACTERS
+                yield at + start, _end_of(_rest_of_line, text, at + start) if is_cut else at + end
+
+
 def _scan_pairs(text: str) -> Iterator[Span]:
     """Yield the values of pairs such as ``name: DB_PASSWORD`` and ``value: ...``."""
     at = 0
@@ -348,6 +394,7 @@ _SCANS: Final = (
     (re.compile(match_any(["value"])), _scan_pairs),
     (re.compile(r"\["), _scan_tables),
     (re.compile(r"@"), _scan_addresses),
+    (re.compile(r"[^\0-\x1f!-~]"), _scan_sentences),
     (re.compile(r"Bearer "), _scan_bearers),
     (re.compile(r"PRIVATE KEY"), _scan_private_keys),
 )
