@@ -53,6 +53,17 @@ def test_new_server_shows_a_program_that_connects(tmp_path: Path, open_view: Ope
         page.goto(before)
 
 
+def test_stored_violation_is_not_all_well(open_view: OpenView) -> None:
+    page = open_view("locks")
+    found = {"code": "against-schema", "text": "at /pool: it is no integer", "item": "public/G/a.yaml"}
+    body = {"code": 0, "data": {"items": [found], "isComplete": True}}
+    page.route("**/schema/violations*", lambda route: route.fulfill(json=body))
+    page.get_by_role("link", name="Overview").click()
+    expect(lines(page, "Contents that violate their schema")).to_have_text([re.compile("a.yaml.*at /pool")])
+    expect(page.get_by_text(WELL)).to_have_count(0)
+    page.unroute("**/schema/violations*")
+
+
 def test_each_line_leads_to_its_cause(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
     admin, bob = User(guarded.port, accounts.token), phrases.unique("bob")
     with Applications(guarded, admin.token) as shop, Applications(guarded, admin.token) as hidden:

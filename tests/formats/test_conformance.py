@@ -1,6 +1,8 @@
 """A schema reads a content as `config.live` does, and still as it is written."""
 
 import json
+from datetime import date, timedelta
+from typing import Literal
 
 import pytest
 from pydantic import BaseModel, ConfigDict
@@ -22,6 +24,9 @@ class Shop(BaseModel):
     hosts: list[str] = []
     replica: Database | None = None
     limits: dict[str, int] = {}
+    timeout: timedelta = timedelta(0)
+    until: date | None = None
+    mode: Literal["read-only", "open"] = "open"
 
 
 SCHEMA = json.dumps(Shop.model_json_schema())
@@ -55,6 +60,8 @@ def is_bound(content, profiles):
         "db.port: 1\ndb.max_size: 7\n",
         f"{BASE}  maxSize: 10MB\n",
         f"{BASE}hosts: a,b\n",
+        *(f"{BASE}timeout: {each}\n" for each in ("30s", "500", "PT1.5S", "'01:30:00'", "${WAIT:2m}", "")),
+        f"{BASE}until: 2027-03-01\n",
         f"{BASE}hosts[0]: a\n",
         f"{BASE}replica.port: ${{REPLICA_PORT:1}}\n",
         f"{BASE}limits:\n  a.b: ${{LIMIT:3}}\n",
@@ -73,6 +80,14 @@ def test_content_that_an_application_binds_conforms(content):
         (f"{BASE}  max-size: many\n", 'at /db/max_size: value is not of type "integer"'),
         (f"{BASE}  max_size: 1\n  max-size: many\n", "at /db/max_size: "),
         (f"{BASE}db.max_size: many\n", "at /db/max_size: "),
+        (f"{BASE}  max_size: 1\ndb.max_size: many\n", "at /db/max_size: "),
+        (f"{BASE}  max_size: 1\n  maxSize: 2\ndb.max-size: many\n", "at /db/max_size: "),
+        (f"{BASE}hosts[0]: a\nhosts[2]: b\n", "the items of the list hosts must be numbered"),
+        (f"{BASE}{PROD.replace('prod', 'a & b | c')}hosts: [a]\n", "malformed expression of profiles"),
+        ("db.port: many${PORT}\n", "at /db/port: "),
+        (f"{BASE}mode: many${{MODE}}\n", "at /mode: "),
+        (f"{BASE}timeout: many\n", "at /timeout: "),
+        (f"{BASE}until: 2027-13-01\n", "at /until: "),
         (f"{BASE}{PROD}db.max-size: many\n", '"integer", with the profile of document 2'),
         (f"hosts: [a]\n{PROD}hosts: [b]\n", '"db" is a required property'),
         ("db:\n  port: ${DB_PORT:many}\n", "at /db/port: "),
@@ -90,6 +105,21 @@ def test_content_that_an_application_rejects_is_refused(content, why):
 @pytest.mark.parametrize("content", ["db.port: ${DB_PORT}\n", f"{BASE}replica:\n  port: ${{PORT}}\nhosts: ${{HOSTS}}"])
 def test_placeholder_without_a_default_is_unknown(content):
     assert check(content) == ("fits", "")
+
+
+@pytest.mark.parametrize("line", ["db.max-size: 80${N}", "db.max-size: ${N}MB", "mode: read-${X}", "timeout: ${N}s"])
+def test_placeholder_that_can_be_filled_validly_conforms(line):
+    assert check(f"{BASE}{line}\n") == ("fits", "")
+
+
+def test_malformed_profile_is_refused_although_each_document_conforms():
+    assert "malformed expression" in check(f"a: 1\n{PROD.replace('prod', 'a & b | c')}", schema={"type": "object"})[1]
+
+
+def test_other_formats_are_checked_only_where_their_draft_demands_it():
+    schema = {"properties": {"to": {"format": "email"}}}
+    assert check("to: nobody", schema=schema) == ("fits", "")
+    assert check("to: nobody", schema=schema | {"$schema": "http://json-schema.org/draft-07/schema#"})[0] == "content"
 
 
 def test_each_profile_is_checked_with_its_group_and_no_other():

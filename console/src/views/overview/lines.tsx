@@ -18,6 +18,7 @@ type Config = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number]
 type Stale = NonNullable<Data<"/nacos/v3/console/cs/config/delivery/list">["staleClients"]>[number];
 type Login = NonNullable<Data<"/nacos/v3/auth/logins">["clients"]>[number];
 type Unchecked = Data<"/nacos/v3/console/ns/unchecked">["instances"][number];
+type Violation = Data<"/nacos/v3/console/cs/config/schema/violations">["items"][number];
 type Request = Data<"/nacos/v3/console/review/request/list">["pageItems"][number];
 
 /** A long part must not push the others off the screen. */
@@ -134,6 +135,11 @@ export function WarningLine({ config: { namespaceId, groupName, dataId, warnedCo
       facts={[t("warnedBy", { count: warnedCount }), warning]}
     />
   );
+}
+
+export function ViolationLine({ violation: { item = "", text } }: { violation: Violation }) {
+  const [namespace = "", group = "", name = ""] = item.split("/");
+  return <Line name={name} link={href("config", { namespace, group, name })} namespaces={[namespace]} group={group} facts={[text]} />;
 }
 
 export function StaleLine({ client: { application, address, namespaceId, kind, names, text } }: { client: Stale }) {

@@ -11,12 +11,12 @@ import { useLosses } from "../changes/losses";
 import { ChangeRows } from "../changes/rows";
 import { isFailure } from "../timeline/words";
 import { Connect } from "./connect";
-import { Lines, LoginLine, RejectionLine, RequestLine, RolloutLine, ServiceLine, StaleLine, TroubleLine, UncheckedLine, WarningLine } from "./lines";
-import { useChanges, useEndedLogins, useIsUnused, useKeys, useRejections, useRequests, useServices, useUncheckedInstances } from "./parts";
+import { Lines, LoginLine, RejectionLine, RequestLine, RolloutLine, ServiceLine, StaleLine, TroubleLine, UncheckedLine, ViolationLine, WarningLine } from "./lines";
+import { useChanges, useEndedLogins, useIsUnused, useKeys, useRejections, useRequests, useServices, useUncheckedInstances, useViolations } from "./parts";
 import { t } from "./texts";
 
 interface Part {
-  name: "cluster" | "services" | "instances" | "losses" | "rejections" | "clients" | "warnings" | "waiting";
+  name: "cluster" | "services" | "instances" | "losses" | "rejections" | "violations" | "clients" | "warnings" | "waiting";
   sources: readonly Loaded<unknown>[];
   lines: readonly ComponentChildren[];
   /** Why lines may be missing, apart from failed requests. */
@@ -28,6 +28,7 @@ export default function Overview() {
   const services = useServices();
   const unchecked = useUncheckedInstances();
   const rejections = useRejections();
+  const violations = useViolations();
   const requests = useRequests();
   const changes = useChanges();
   const logins = useEndedLogins();
@@ -62,6 +63,12 @@ export default function Overview() {
       sources: [rejections],
       lines: rejections.data?.rejected.map((each) => <RejectionLine key={keyText(each)} config={each} />) ?? [],
       gap: describeRejectionsGap(rejections.data),
+    },
+    {
+      name: "violations",
+      sources: [violations],
+      lines: violations.data?.items.map((each) => <ViolationLine key={`${each.item} ${each.text}`} violation={each} />) ?? [],
+      gap: violations.data?.isComplete === false && t("stillChecking"),
     },
     {
       name: "clients",

@@ -33,6 +33,10 @@ export function useRejections() {
   return useData(loadRejections, [], REFRESH);
 }
 
+export function useViolations() {
+  return useData((signal) => api.get("/nacos/v3/console/cs/config/schema/violations", {}, signal), [], REFRESH);
+}
+
 /** Only those who may read everything learn whose login has ended. */
 export function useEndedLogins() {
   return useData(async (signal) => (readsAll() ? api.get("/nacos/v3/auth/logins", { scope: "ended" }, signal) : null), [], REFRESH);

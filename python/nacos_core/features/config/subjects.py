@@ -2,13 +2,14 @@
 
 from typing import TYPE_CHECKING
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.values.filling import Filler
-from nacos_core.formats.validation.schema import DOCUMENT_TYPES, TYPES, Subject
+from nacos_core.formats.validation.schema import DOCUMENT_TYPES, TYPES, Subject, is_schema
 
 if TYPE_CHECKING:
-    from nacos_core._core import Hub
+    from nacos_core._core import Configs, Hub
 
 
 def plan_check(hub: Hub, edit: ConfigEdit, filler: Filler) -> Subject | None:
@@ -31,3 +32,11 @@ def plan_check(hub: Hub, edit: ConfigEdit, filler: Filler) -> Subject | None:
     if not type and not schema:
         return None
     return Subject(*key, type=type, schema=schema, content=content, sets_schema=sets_schema, evading_type=evading_type)
+
+
+def plan_stored_check(configs: Configs, key: Key, release: str, schema: str) -> Subject | None:
+    """Return the check of the formal version or a gray release as clients get it, or None if no schema applies."""
+    config = configs.served(*key, release)
+    if config is None or config.type not in DOCUMENT_TYPES or config.encrypted_data_key or not is_schema(schema):
+        return None
+    return Subject(*key, type=config.type, schema=schema, content=config.content, sets_schema=False, release=release)

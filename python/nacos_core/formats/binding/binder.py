@@ -12,7 +12,16 @@ from typing import Any, Final, NamedTuple
 from nacos_core.common.suggestions import most_similar
 from nacos_core.formats.binding.budget import Budget
 from nacos_core.formats.binding.conversions import Converter, is_exact, is_text
-from nacos_core.formats.binding.model import Property, Scalar, Step, Unbindable, is_similar, relax, show_steps
+from nacos_core.formats.binding.model import (
+    BrokenStructure,
+    Property,
+    Scalar,
+    Step,
+    Unbindable,
+    is_similar,
+    relax,
+    show_steps,
+)
 from nacos_core.formats.binding.notes import Note
 from nacos_core.formats.binding.placeholders import Placeholders, has_placeholder
 from nacos_core.formats.binding.shapes import (
@@ -94,6 +103,8 @@ class Binder:
         self.remarks: list[Remark] = []
         self.unread: list[Entry] = []
         """The entries with names that are no fields."""
+        self.repeated: list[Entry] = []
+        """The entries that have lost against another one of their document."""
 
     def select(self, entries: list[Entry], section: str) -> list[Entry]:
         """Return the entries below a dotted name; none if there is no such section."""
@@ -205,7 +216,7 @@ class Binder:
         items = _group_items(children)
         if items is None:
             name = show_steps(children[0].source.steps[: children[0].position])
-            raise Unbindable(f"the items of the list {name} must be numbered from [0] without a gap")
+            raise BrokenStructure(f"the items of the list {name} must be numbered from [0] without a gap")
         return items
 
     def _split_commas(self, entry: Entry) -> list[list[Entry]]:
@@ -437,6 +448,8 @@ class Binder:
         for each in entries:
             if not each.source.value.is_empty:
                 self.remarks.append(Remark(note, each.document, self._show(each.source.steps)))
+                if note is Note.REPEATED:
+                    self.repeated.append(each)
 
     def _remark(self, note: Note, entry: Entry) -> None:
         self.remarks.append(Remark(note, entry.document, self._show(entry.source.steps[: entry.position])))

@@ -28,6 +28,10 @@ class Unbindable(ValueError):
         """A no-break or wide space may be the cause."""
 
 
+class BrokenStructure(Unbindable):
+    """A content parses, but no environment or profile can make it load."""
+
+
 class Scalar(NamedTuple):
     """A value without parts. An empty list or mapping is one, too."""
 

@@ -6,7 +6,7 @@ from itertools import chain, combinations
 from typing import Final
 
 from nacos_core.formats.binding.budget import Budget
-from nacos_core.formats.binding.model import Property, Unbindable, relax
+from nacos_core.formats.binding.model import BrokenStructure, Property, relax
 from nacos_core.formats.binding.placeholders import Placeholders
 
 _ON_PROFILE: Final = ("spring", "config", "activate", "onprofile")
@@ -157,13 +157,13 @@ def _evaluate(tokens: Iterator[str], active: set[str], depth: int) -> bool:
         elif token in ("&", "|"):
             operators.add(token)
         elif depth > _DEPTH_MAX:
-            raise Unbindable(_MALFORMED)
+            raise BrokenStructure(_MALFORMED)
         else:
             result = _evaluate(tokens, active, depth + 1) if token == "(" else token in active
             results.append(result != is_negated)
             is_negated = False
     if not results or is_negated or len(operators) > 1:
-        raise Unbindable(_MALFORMED)
+        raise BrokenStructure(_MALFORMED)
     return all(results) if "&" in operators else any(results)
 
 

@@ -2,12 +2,13 @@
 
 Applications read a content in one of two ways: as it is written, or as Spring Boot and ``config.live`` bind it. It
 conforms if one of these readings does. Only a key in another spelling can make the second one fail alone, because the
-first one overlooks its value.
+first one overlooks its value, or a malformed condition for profiles.
 """
 
 import base64
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
 from math import inf
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -17,17 +18,22 @@ from nacos_core.formats import spaces
 from nacos_core.formats.binding import documents
 from nacos_core.formats.binding.binder import Binder, Entry
 from nacos_core.formats.binding.budget import Budget
-from nacos_core.formats.binding.model import Property, Scalar, Unbindable, show_steps
+from nacos_core.formats.binding.conversions import Converter
+from nacos_core.formats.binding.model import BrokenStructure, Property, Scalar, Unbindable
 from nacos_core.formats.binding.notes import Note
 from nacos_core.formats.binding.placeholders import Placeholders, has_placeholder
 from nacos_core.formats.binding.profiles import Profiles, is_directive
 from nacos_core.formats.binding.schema_shapes import SchemaShapes
+from nacos_core.formats.binding.shapes import Single
 
 if TYPE_CHECKING:
     from jsonschema_rs import ValidationError, Validator
 
 _UNRESOLVED: Final = re.compile(r"\$\{[^{}]++\}")
 """Only the environment of an application has its value. ``${{ name }}`` is no placeholder."""
+_PRIMITIVES: Final = {"boolean": bool, "integer": int, "number": float, "null": type(None)}
+_FILLINGS: Final = ("1", "", "0x1", "B")
+"""One of these completes each start or end of a number or a size."""
 
 
 class Violation(NamedTuple):
@@ -55,19 +61,25 @@ class Conformance:
 
         Raises:
             Malformed: it does not conform, and a no-break space may be the cause.
+            BrokenStructure: no application that binds it can load it.
         """
         if type == "yaml":
             written = [each for each in written if each is not None] or [{}]
         found = next((Violation(it) for each in written for it in self._list_errors(each)), None)
         if not all(isinstance(each, dict) for each in written):
             return found
-        if found is None and not any(map(self._shapes.is_respelled, _collect_keys(written))):
+        keys = _collect_keys(written) if found is None else set[str]()
+        is_respelled = any(map(self._shapes.is_respelled, keys))
+        if found is None and not is_respelled and not any("profile" in each.lower() for each in keys):
             return None
         try:
             parsed = documents.parse(content.decode(), type, self._budget)
-            if found is None and not any(self._find_error([each], keeps_types=True) for each in parsed):
+            if found is None and not (is_respelled and any(self._find_error([it], keeps_types=True) for it in parsed)):
+                Profiles(parsed, None, {}, self._budget).list_choices()  # to evaluate each condition
                 return None
             return self._check_bound(parsed, keeps_types=type != "yaml")
+        except BrokenStructure:
+            raise
         except Unbindable as error:
             if found is not None and isinstance(error.fault, spaces.OddSpace):
                 raise error.fault from None
@@ -116,9 +128,11 @@ class Conformance:
         yield binder.bind_root(entries, self._shapes.root)
         if any(each.note is Note.MISFIT for each in binder.remarks):
             raise Unbindable("a key has both a value and keys below it")
-        if names := {(each.document, each.name) for each in binder.remarks if each.note is Note.REPEATED}:
-            losers = [each for each in entries if (each.document, show_steps(each.source.steps)) in names]
-            yield binder.bind_root(entries + [Entry(each.source, len(chosen)) for each in losers], self._shapes.root)
+        rivals = entries
+        while 0 < len(lost := {id(each.source) for each in binder.repeated}) < len(rivals):
+            rivals = [Entry(each.source, len(chosen)) for each in rivals if id(each.source) in lost]
+            binder.repeated.clear()
+            yield binder.bind_root(entries + rivals, self._shapes.root)
 
     def _list_errors(
         self, value: object, *, is_bound: bool = False, is_part: bool = False
@@ -141,11 +155,29 @@ class Conformance:
         if isinstance(error.kind, Kind.MinItems) and isinstance(value, list) and len(value) == 1:
             value = value[0]  # an unknown text may have commas
         text = value if isinstance(value, str) else ""
-        if (self._mask and self._mask in text) or (is_bound and _UNRESOLVED.search(text)):
+        if self._mask and self._mask in text:
             return False
         if isinstance(error.kind, Kind.AnyOf | Kind.OneOfNotValid):
             return all(any(self._counts(it, is_bound, is_part) for it in branch) for branch in error.kind.context)
+        if is_bound and _UNRESOLVED.search(text):
+            return not _may_fit(text, error)
         return not (is_part and isinstance(error.kind, Kind.Required | Kind.MinProperties | Kind.OneOfMultipleValid))
+
+
+def _may_fit(text: str, error: ValidationError) -> bool:
+    """Return whether the environment may fill the placeholders of a text so that an error goes away."""
+    from jsonschema_rs import ValidationErrorKind as Kind
+
+    first, *rest = parts = _UNRESOLVED.split(text)
+    match error.kind if any(parts) else None:
+        case Kind.Type(types=types) if all(each in _PRIMITIVES for each in types):
+            kinds = tuple(_PRIMITIVES[each] for each in types)
+            filled = (Scalar.of(first + one + other.join(rest)) for one, other in product(_FILLINGS, repeat=2))
+            converter, shapes = Converter(False), list(map(Single, kinds))
+            return any(type(converter.convert_to_any(each, shapes, lambda _: None)) in kinds for each in filled)
+        case Kind.Enum(options=list(options)):
+            return any(re.fullmatch(".*".join(map(re.escape, parts)), _as_key(each), re.S) for each in options)
+    return True
 
 
 def _collect_keys(values: Iterable[object]) -> set[str]:

@@ -70,6 +70,8 @@ class Subject(msgspec.Struct, frozen=True):
     """Stands for texts that are unknown here. A text that contains it violates no schema."""
     replaced: bytes | None = None
     """The content to compare with for slips; empty if there is none. None: look for no slips."""
+    release: str = ""
+    """The name of the stored gray release that has the content."""
 
     @property
     def too_long(self) -> str | None:
@@ -128,6 +130,8 @@ def build_refusal(subject: Subject, verdict: ValidationResult, why: str) -> Conf
 
 def _describe_failure(subject: Subject, verdict: ValidationResult, why: str) -> str:
     name = f"{subject.group}/{subject.data_id}"
+    if subject.release:
+        return f"the gray release {subject.release} of {name} does not conform to the schema: {why}; correct or stop it"
     match verdict:
         case ValidationResult.TYPE:
             return f"content is not {subject.type}: {why} (in {name})"

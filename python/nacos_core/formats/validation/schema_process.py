@@ -20,12 +20,14 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
+from nacos_core.formats.binding.model import BrokenStructure
 from nacos_core.formats.binding.schema_shapes import SchemaShapes
 from nacos_core.formats.documents import blank_rule_comments, decode_json, explain_offset, load_toml
 from nacos_core.formats.parse_errors import TOO_DEEP, Malformed
 from nacos_core.formats.spaces import add_hint
 from nacos_core.formats.validation.conformance import Conformance, as_json
 from nacos_core.formats.validation.property_rules import find_malformed_escape
+from nacos_core.formats.validation.text_formats import list_checks
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
@@ -60,7 +62,14 @@ def _validator(text: str) -> jsonschema_rs.Validator:
     def compile(mask: str | None) -> jsonschema_rs.Validator:
         # This engine matches in linear time. It does not support patterns with look-around, which are refused.
         patterns = jsonschema_rs.RegexOptions()
-        return jsonschema_rs.validator_for(schema, retriever=_fetch_nothing, mask=mask, pattern_options=patterns)
+        return jsonschema_rs.validator_for(
+            schema,
+            retriever=_fetch_nothing,
+            mask=mask,
+            pattern_options=patterns,
+            formats=list_checks(text),
+            validate_formats=True,
+        )
 
     try:
         return compile("value")  # mask values in errors: contents may be secret, and errors are logged
@@ -217,6 +226,8 @@ def _check(type: str, schema: str, content: bytes, mask: str, replaced: bytes | 
         raise _CheckFailed("type", TOO_DEEP) from None
     except UnicodeDecodeError:
         raise _CheckFailed("type", "it is not UTF-8") from None
+    except BrokenStructure as error:
+        raise _CheckFailed("content", _cut(str(error))) from None
     except Malformed as error:
         raise _CheckFailed("type", add_hint(error, content)) from None
     if replaced is not None:

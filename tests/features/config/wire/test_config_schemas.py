@@ -164,13 +164,16 @@ def test_schema_route_says_why_a_schema_is_not_enforced(config: Config, path: st
 
 
 def test_gray_release_must_conform_to_the_schema(config: Config) -> None:
+    stricter = json.dumps({"properties": {"port": {"maximum": 80}}})
+    config.publish(RIGHT, stricter)
     config.publish(RIGHT)
+    replacement = config.events()[0]
     assert config.ask("POST", ADMIN, content=WRONG, betaIps="10.0.0.1").json["data"] == config.schema_error(NO_INTEGER)
     assert config.ask("POST", V1, content=WRONG, tag="t").text == f"caused: {config.schema_error(NO_INTEGER)};"
     assert config.ask("POST", ADMIN, content=WRONG, grayPercent="10").json["data"] == config.schema_error(NO_INTEGER)
     assert config.ask("POST", ADMIN, content="port: 81", grayPercent="10").json["data"] is True
-    stricter = json.dumps({"properties": {"port": {"maximum": 80}}})
-    assert config.publish(RIGHT, stricter).json["data"] is True
+    assert config.publish(RIGHT, stricter).json["data"].startswith(f"the gray release percent of {config.name} ")
+    assert config.ask("POST", f"{HISTORY}/rollback", nid=replacement["id"]).status == 200  # no gray release blocks it
     refused = config.ask("POST", f"{ADMIN}/gray/promote", grayName="percent")
     assert (refused.status, refused.json["code"]) == (400, 20002)
     assert refused.json["data"] == config.schema_error("at /port: value is greater than the maximum of 80")

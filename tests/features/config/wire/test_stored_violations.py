@@ -7,7 +7,8 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.errors import NotReady
+from nacos_core.errors import ConfigRefused, NotReady
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.tasks.violations import Violations
 from nacos_core.node import run_node
@@ -21,12 +22,12 @@ from support.patience import wait_until
 POOL = '{"properties": {"pool": {"type": "integer"}}}'
 
 
-async def store_unchecked(data):
+async def store_unchecked(data, content="pool: many"):
     """Write as a release did that enforced no schemas."""
     with patch.object(ContentValidator, "check", lambda *_: iter(())):
         async with nacos_core.open_node(port=None, data=data) as node:
             for namespace in ("public", "dev"):
-                await node.config.publish("a.yaml", "pool: many", type="yaml", schema=POOL, namespace=namespace)
+                await node.config.publish("a.yaml", content, type="yaml", schema=POOL, namespace=namespace)
             await node.config.publish("b.yaml", "pool: 5", type="yaml", schema=POOL)
 
 
@@ -42,6 +43,21 @@ def test_status_lists_the_violations_that_its_user_may_read(tmp_path):
         assert (status.code, status.out.count("at /pool"), "many" in status.out) == (1, 1, False)
         admin.config.set("a.yaml", "pool: 6")
         assert [each.item for each in admin.cluster.overview().violations] == ["dev/DEFAULT_GROUP/a.yaml"]
+
+
+async def test_gray_release_must_fit_a_schema_that_is_attached(tmp_path):
+    async with run_node(Settings(port=None, data=tmp_path)) as node:
+        await node.config.publish("a.yaml", "pool: 5", type="yaml")
+        release = PublishGray("public", "DEFAULT_GROUP", "a.yaml", "beta", 1, "beta", "127.0.0.1", b"pool: many", "")
+        await node._context.writes.proposer("node").apply(release)
+        with pytest.raises(ConfigRefused, match=r"the gray release beta of .* at /pool"):
+            await node.config.publish("a.yaml", "pool: 5", schema=POOL)
+    await store_unchecked(tmp_path, "pool: 5")
+    async with run_node(Settings(port=None, data=tmp_path)) as node:
+        await node.config.publish("a.yaml", "pool: 6", schema=POOL)  # this write does not introduce the violation
+        violations = node._context.own(Violations)
+        await violations.has_searched.wait()
+        assert ["the gray release beta" in text for _, text in violations.list_present()] == [True]
 
 
 async def test_node_without_the_library_says_so_from_its_start(tmp_path, caplog):

@@ -8,12 +8,15 @@ import logging
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from msgspec.structs import replace
+
 from nacos_core.common.strictness import Strictness
 from nacos_core.errors import Busy, NotReady
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.config.refills import Refill
-from nacos_core.features.config.subjects import plan_check
+from nacos_core.features.config.releases import STEP
+from nacos_core.features.config.subjects import plan_check, plan_stored_check
 from nacos_core.features.config.tasks.verdicts import Verdicts, find_deadline
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
@@ -50,6 +53,18 @@ class ContentValidator:
                 is_single = len(writes) == len(edits) == 1
                 deadline = deadline or find_deadline(self._context, write.request if is_single else None)
                 yield partial(self._validate, subject, edit, deadline)
+                for each in self._plan_releases(subject, edit, edits):
+                    yield partial(self._validate, each, edit, deadline)
+
+    def _plan_releases(self, subject: Subject, edit: ConfigEdit, edits: Sequence[ConfigEdit]) -> Iterator[Subject]:
+        """Yield the checks of the gray releases that get another schema, unless they may change or end with it."""
+        configs, key = self._hub.configs, edit.key
+        if not subject.sets_schema or ((formal := configs.get(*key)) and formal.schema == subject.schema):
+            return
+        names = [each.name for each in configs.grays(*key) if each.kind != STEP]
+        for name in names if names and sum(each.key == key for each in edits) == 1 else ():
+            if found := plan_stored_check(configs, key, name, subject.schema):
+                yield replace(found, sets_schema=True)
 
     def _plan(self, edit: ConfigEdit, filler: Filler) -> Subject | None:
         if isinstance(edit, Refill) or self._strictness is Strictness.OFF:  # a value cannot break the syntax
