@@ -14,6 +14,8 @@ from nacos_core.server import writes
 from nacos_core.server.writes import Writes
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
+from support.forks import run_command
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
 NAME = "app.yaml"
@@ -233,6 +235,14 @@ def test_change_and_audit_log_record_the_overridden_codes(force, terms, protecte
     login = post(server, "/v3/auth/user/login", username="nacos", password=ADMINISTRATOR_PASSWORD).json()
     audit = httpx.get(f"http://{server.address}/nacos/v3/auth/audit/list", params=login).json()["data"]["entries"]
     assert [(it["changeId"], it["forced"]) for it in audit if "forced" in it] == [(made.id, ["invalid-syntax"])]
+
+
+def test_backup_keeps_the_overridden_codes(server, client, tmp_path):
+    made = client.config.set(NAME, BROKEN, force=["invalid-syntax"])
+    for line in ("backup file", "restore file --data data"):
+        assert run_command(line.split(), tmp_path, {"NACOS_CORE_SERVER": server.url}).returncode == 0
+    with NodeThread(tmp_path) as node, nacos_core.connect(node.url, request_timeout_seconds=PATIENCE_S) as restored:
+        assert restored.changes.get(made.id).change.forced == ["invalid-syntax"]
 
 
 def test_request_that_forces_everything_records_the_codes_that_it_met(server, client):

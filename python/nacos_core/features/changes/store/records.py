@@ -75,8 +75,6 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     filled: tuple[Key, ...] = ()
     """The other templates that its values were filled into."""
     instances: InstanceItems | None = None
-    forced: tuple[str, ...] = ()
-    """The codes of the objections that its author or its reviewer has overridden."""
 
     @property
     def id(self) -> str:

@@ -45,7 +45,6 @@ class Fields(TypedDict, total=False):
     values: tuple[ValueItem, ...]
     filled: tuple[Key, ...]
     instances: InstanceItems
-    forced: tuple[str, ...]
 
 
 class _Draft(msgspec.Struct):
@@ -55,6 +54,7 @@ class _Draft(msgspec.Struct):
     origin: tuple[Kind, str | None, str] | None = None
     fields: Fields = msgspec.field(default_factory=Fields)
     number: int = 0
+    forced: tuple[str, ...] = ()
 
 
 class SavedChanges(limited_records.ReleasedRecords):
@@ -62,6 +62,7 @@ class SavedChanges(limited_records.ReleasedRecords):
 
     change_records: list[Record] = msgspec.field(default_factory=list)
     change_counters: dict[str, int] = msgspec.field(default_factory=dict)
+    forced_codes: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
 
 
 class ChangeStore:
@@ -81,6 +82,8 @@ class ChangeStore:
         self._ranges: list[tuple[int, int, str]] = []
         self._bytes_count = 0
         self._counters: dict[str, int] = {}
+        self._forced: dict[str, tuple[str, ...]] = {}
+        """By the first name. Few changes have any, and a record keeps the bytes that members of 0.8.0 give it."""
 
     # --- reading
 
@@ -148,6 +151,10 @@ class ChangeStore:
         counters = self._counters.items()
         return sorted((int(name.removeprefix(_GAP)), last) for name, last in counters if name.startswith(_GAP))
 
+    def list_forced(self, record: Record) -> tuple[str, ...]:
+        """Return the codes of the objections that the author or the reviewer of a change has overridden."""
+        return self._forced.get(record.key, ())
+
     def last_number(self, prefix: str) -> int:
         """Return the latest result of ``take_number``."""
         return self._counters.get(prefix, 0)
@@ -175,6 +182,10 @@ class ChangeStore:
     def note(self, **fields: Unpack[Fields]) -> None:
         """Set fields of the present change."""
         self._open().fields.update(fields)
+
+    def note_forced(self, codes: tuple[str, ...]) -> None:
+        """Add to ``list_forced`` of the present change."""
+        self._open().forced = codes
 
     def adopt(self, event_ids: Iterable[int]) -> None:
         """Give a new record the earlier events of a change that has begun before ``is_numbering``."""
@@ -252,8 +263,8 @@ class ChangeStore:
         if (record := earlier or self._begin_record(draft, now_ms)) is None:
             return
         names = (*record.names, *(each for each in draft.names if not read_event_id(each)))
-        if record.forced and "forced" in draft.fields:
-            draft.fields["forced"] = tuple(sorted({*record.forced, *draft.fields["forced"]}))
+        if draft.forced:
+            self._forced[record.key] = tuple(sorted({*self.list_forced(record), *draft.forced}))
         record = replace(record, names=tuple(dict.fromkeys(names)), **draft.fields)
         if events_count:
             record = replace(record, ranges=_extend(record.ranges, self._after_id + 1, self._after_id + events_count))
@@ -302,6 +313,7 @@ class ChangeStore:
     def _remove(self, records: list[Record]) -> None:
         for each in records:
             del self._records[each.key]
+            self._forced.pop(each.key, None)
             self._bytes_count -= each.bytes_count
             for name in (each.id, *each.names):
                 self._keys.pop(name, None)
@@ -324,7 +336,9 @@ class ChangeStore:
     def save(self) -> SavedChanges:
         """See ``snapshot.Stored``."""
         if self.is_numbering:
-            return SavedChanges(change_records=list(self), change_counters=dict(self._counters))
+            return SavedChanges(
+                change_records=list(self), change_counters=dict(self._counters), forced_codes=dict(self._forced)
+            )
         saved = SavedChanges()
         for each in self:
             saved.add(each)
@@ -333,7 +347,7 @@ class ChangeStore:
     def restore(self, saved: SavedChanges) -> None:
         """See ``snapshot.Stored``."""
         self._remove(list(self))
-        self._counters = dict(saved.change_counters)
+        self._counters, self._forced = dict(saved.change_counters), dict(saved.forced_codes)
         for each in saved.read():
             self._counters[each.first_kind] = each.first_number
             self._add(each)

@@ -12,6 +12,7 @@ from nacos_core.features.changes.review.state import PENDING, Reviews
 from nacos_core.features.changes.review.visibility import Viewer
 from nacos_core.features.changes.rollouts.state import Rollout
 from nacos_core.features.changes.store.reasons import StoredReason
+from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.old_data.stored_reasons import hide_names, list_parts
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
@@ -34,7 +35,7 @@ class Rights:
 
     def __init__(self, call: Call) -> None:
         context, request = call.context, call.request
-        self._state, self.reviews = context.state, context.state[Reviews]
+        self._state, self.reviews, self.store = context.state, context.state[Reviews], context.state[ChangeStore]
         self.may = partial(may, context, request)
         self.viewer = build_viewer(context, request)
         self.is_paused_copy = context.cluster.is_paused_copy
@@ -164,7 +165,7 @@ class RowBuilder:
             filled_count=len(self.filled),
             clients=None,
             server_name=self._name_server(),
-            forced=list(record.forced),
+            forced=list(self._rights.store.list_forced(record)),
         )
 
     def _name_server(self) -> str:

@@ -41,7 +41,7 @@ class Checked(ReviewCommand, frozen=True, tag="write.checked"):
         if not isinstance(outcome, NotApplied):
             state[OtherChanges].count += resources.has_others
             if self.forced:
-                state[ChangeStore].note(forced=self.forced)
+                state[ChangeStore].note_forced(self.forced)
             if self.request is not None:
                 state[AppliedRequests].note(self.request, outcome)
         return outcome
