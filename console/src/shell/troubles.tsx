@@ -70,7 +70,7 @@ const CHINESE: Record<string, string> = {
 /** The texts of these kinds name a forced promotion themselves. */
 const NAME_PROMOTION = new Set(["awaiting_promotion", "primary_unreachable"]);
 
-function describe({ kind, text, members, origin, arguments: given, textParts }: Trouble): string {
+function describe({ kind, text, members, origin, arguments: given = {}, textParts }: Trouble): string {
   let chinese = CHINESE[kind];
   if (chinese === undefined) return text;
   // The node adds this remedy to several kinds if a standby site exists.
