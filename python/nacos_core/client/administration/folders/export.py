@@ -77,7 +77,7 @@ async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool, 
     else:
         _refuse_passwords(folder, read)
     notes, (old, new) = exports.read(root), _pair_texts(folder, read, prunes=prunes)
-    await _refuse_losses(server, folder, {key: old[key] for key in exports.list_differing(old, new)}, notes)
+    await _refuse_losses(server, folder, {key: old[key] for key in exports.list_differing(old, new)}, notes, new)
 
     count = 0
     for namespace, current in read.configs.items():
@@ -105,7 +105,9 @@ def _pair_texts(folder: SeedFolder, read: _Read, *, prunes: bool) -> tuple[dict[
     return {key: text for key, text in exports.list_texts(folder).items() if is_reached(key)}, new
 
 
-async def _refuse_losses(server: AnyServer, folder: SeedFolder, replaced: dict[Key, str], notes: exports.Notes) -> None:
+async def _refuse_losses(
+    server: AnyServer, folder: SeedFolder, replaced: dict[Key, str], notes: exports.Notes, stored: Collection[Key]
+) -> None:
     """Whoever exports a change of the server often has other work in the folder."""
     edited = [key for key, text in replaced.items() if not notes.is_written(key, text)]
     paths = {key: folder.value_paths[key[0]] if key[1] == VALUE_GROUP else folder.paths[key] for key in edited}
@@ -115,6 +117,7 @@ async def _refuse_losses(server: AnyServer, folder: SeedFolder, replaced: dict[K
     elif not notes.written:
         return  # an edit cannot be told from the file of an older export
     else:
+        edited = [key for key in edited if key in stored]  # only `prune` deletes the others, and that was asked for
         had = await run_all(lambda key: _has_had(server, key, replaced[key]), edited)
         lost = {paths[key] for key, is_kept in zip(edited, had, strict=True) if not is_kept}
         remedy = "Apply it or move it away"
