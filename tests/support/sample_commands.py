@@ -20,7 +20,7 @@ from nacos_core.features.changes.review.commands.authoring import (
     SaveResourceRequest,
     ScheduleRequest,
 )
-from nacos_core.features.changes.review.commands.checked import Checked
+from nacos_core.features.changes.review.commands.checked import Checked, Unchanged
 from nacos_core.features.changes.review.commands.decisions import (
     ApproveRequest,
     ForgetRequests,
@@ -70,6 +70,7 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
 from nacos_core.node.features import make_state_machine
 from nacos_core.old_data.bulk_writes import NoteBulkWrite
+from nacos_core.replication.applied_requests import RequestId
 from nacos_core.replication.commands import Command, StoredOutcome, encode, md5
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.results.keys import KeyEdit
@@ -157,6 +158,7 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield PartOf(publish("imported"), "action-1", "import", "ann")
     yield Guarded(edit := publish("edited"), (edit.key,), ())
     yield Checked(msgspec.Raw(encode(publish("checked"))), Revisions(""))
+    yield Unchanged(RequestId("key", "attempt", is_whole=True, state="unchanged", names_change=False))
     yield ForgetPast([configs.last_event_id, configs.last_event_id - 1])
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield SetQuotaDefaults(True, 1000, 100, 1000)

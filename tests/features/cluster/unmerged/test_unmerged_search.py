@@ -35,7 +35,7 @@ UPKEEP = {
     "lock.expire",
     "lock.prolong",
 }
-UPKEEP |= {"lock.disconnect", "webhook.advance", "webhook.announce", "webhook.services"}
+UPKEEP |= {"lock.disconnect", "webhook.advance", "webhook.announce", "webhook.services", "write.unchanged"}
 KEY = ("dev", "G", "a")
 
 

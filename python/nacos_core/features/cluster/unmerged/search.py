@@ -17,6 +17,7 @@ from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.consensus.raft.eras import Divergence
 from nacos_core.errors import CommandRefused
+from nacos_core.features.changes.review.commands.checked import Unchanged
 from nacos_core.features.changes.review.commands.decisions import ForgetRequests
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.cluster.clocks.commands import ShiftTime
@@ -51,7 +52,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _UPKEEP: Final = (
-    *(ShiftTime, TrimHistory, SetQuotaDefaults, ForgetRequests, ForgetPast),
+    *(ShiftTime, TrimHistory, SetQuotaDefaults, ForgetRequests, ForgetPast, Unchanged),
     *(ExpireLocks, ProlongLocks, DisconnectLocks),
     *(Advance, Announce, ReportServices),
 )
