@@ -5,7 +5,7 @@ This check has its own implementation of duplicate detection and of the commands
 """
 
 from bisect import bisect_right
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
@@ -14,7 +14,7 @@ import msgspec
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.config.gray_commands import PublishGray
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
 from nacos_core.node.features import decode_command
 from nacos_core.replication.commands import Command, RawOutcome
@@ -83,7 +83,7 @@ class Ledger:
         recorder, last_applied = process.recorder, process.replica.last_applied
         if last_applied == recorder.position and not recorder.notes:
             return
-        self._read(last_applied)
+        self._read(last_applied, {each.index: each.outcome for each in recorder.notes if each is not RESTORED})
         position, notes = recorder.position, recorder.notes
         recorder.position, recorder.notes = last_applied, []
         for note in notes:
@@ -139,22 +139,25 @@ class Ledger:
 
     # --- reading the log -------------------------------------------------------------------------------------------
 
-    def _read(self, index: int) -> None:
+    def _read(self, index: int, outcomes: Mapping[int, RawOutcome]) -> None:
         for at in range(self._read_index + 1, index + 1):
             payload = self.invariants.committed_payload(at)
             if payload and payload[0] == CONFIGURATION_BYTE:
                 self._requests.members_are(Configuration.decode(payload))
             elif payload:
-                self._read_entry(at, entries.decode(payload))
+                self._read_entry(at, entries.decode(payload), outcomes.get(at))
             self._read_index = at
 
-    def _read_entry(self, index: int, entry: entries.Entry) -> None:
+    def _read_entry(self, index: int, entry: entries.Entry, first_outcome: RawOutcome) -> None:
         if not self._requests.counts(entry):
             return
         self._stamped_ms = max(self._stamped_ms, entry.stamped_ms)
         command, before = decode_command(_unwrap(entry.command)), self.state
         self._check_asked(index, command)
-        self.state, expected = apply(before, index, self._stamped_ms, command)
+        expected: Expected = first_outcome
+        # The model has no revisions. Here only a promotion reads some that can change, and all nodes must agree on it.
+        if not (isinstance(command, PromoteGray) and isinstance(expected, list) and expected[0] == "outdated"):
+            self.state, expected = apply(before, index, self._stamped_ms, command)
         if isinstance(command, PublishConfig) and expected is not REFUSED:
             self.positions[int(command.content)] = index
         self._lines.append(Record(index, self._stamped_ms, command, expected=expected, before=before, after=self.state))
@@ -174,12 +177,12 @@ class Ledger:
 
 
 def _unwrap(encoded: bytes | msgspec.Raw) -> bytes | msgspec.Raw:
-    """Return the command in an entry. The first ones of a new version are wrapped, and so are guarded ones."""
+    """Return the command in an entry. The first ones of a new version are wrapped, and so are checked ones."""
     tag, *fields = msgspec.msgpack.decode(encoded, type=list[msgspec.Raw])
     match msgspec.msgpack.decode(tag):
         case "cluster.use":
             return _unwrap(fields[-1])
-        case "change.guarded":
+        case "change.guarded" | "write.checked":
             return _unwrap(fields[0])
         case _:
             return encoded
