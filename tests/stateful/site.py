@@ -232,7 +232,7 @@ class Site(ExitStack):
             values = self.client(ADMIN, namespace).values
             for each in values.list():
                 if each.namespace == namespace:
-                    text = values.reveal(each.name) if each.secret else each.text
+                    text = values.reveal(each.name) if each.secret or each.is_hidden else each.text
                     keys = {"text": text, "is_secret": each.secret, "shared_with": tuple(each.shared_with)}
                     items[Item("value", namespace, each.name)] = keys
         return items
