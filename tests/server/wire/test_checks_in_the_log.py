@@ -187,6 +187,13 @@ def test_dry_run_gets_the_refusal_of_the_real_write(name, protected):
     assert not any(each.is_open for each in client.changes.list())
 
 
+@pytest.mark.parametrize("is_dry_run", [False, True])
+@pytest.mark.parametrize("terms", [{}, {"review": "why"}, {"at": datetime.now(UTC) + timedelta(days=1)}])
+def test_undo_that_the_members_would_refuse_is_not_stored_for_later(terms, is_dry_run, protected):
+    with pytest.raises(nacos_core.ServerRefused, match="the value public/v is in use"):
+        protected[1].changes.undo("change-2", dry_run=is_dry_run, **terms)
+
+
 ROUTES = ["POST config", "PUT config/metadata", "POST history/rollback", "POST config/clone", "DELETE config/beta"]
 
 

@@ -6,7 +6,7 @@ from nacos_core.common.diagnostics import refusal
 from nacos_core.common.objections import Objection
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.common.wording import Message
-from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError
+from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
 from nacos_core.features.changes.list.api.keys import keep_later_keys
 from nacos_core.features.changes.list.api.rows import Rights
 from nacos_core.features.changes.list.index import Index
@@ -15,7 +15,7 @@ from nacos_core.features.changes.list.undo import Obstacle, Undo
 from nacos_core.features.changes.store.commands import PartOf
 from nacos_core.features.changes.store.state import ChangeStore
 from nacos_core.features.config.change_sets import ApplyChanges, describe_items, name_apply
-from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances
@@ -100,9 +100,24 @@ class Undoing:
     async def try_out(self) -> Command:
         """Return the command, or raise the error with which a request is answered."""
         try:
-            return await self.build()
+            command = await self.build()
+            if wants_review(self._call.request):
+                await self._refuse_as_members(command)
         except Obstacle as error:
             raise Denied(f"{REFUSED} {error}") if error.code == "denied" else _conflict(error) from None
+        except (CommandRefused, ConfigRefused) as error:
+            raise self._explain(error) from None
+        return command
+
+    async def _refuse_as_members(self, command: Command) -> None:
+        """Raise the refusal that a stored undo would get only at its approval or its time."""
+        context = self._context
+        if isinstance(command, ApplyChanges):
+            await context.background.run_steps(command.fill_all(context.state))
+            if refused := command.find_quota_refusal(context.hub):
+                raise read_refusal(refused.kind, refused.text)
+        elif isinstance(command, ConfigEdit):
+            check_fillings([command], context.state)
 
     async def make(self, plan: RolloutPlan | None = None) -> str | Unapplied:
         """Take the change back, and return an id of the change that does that."""
