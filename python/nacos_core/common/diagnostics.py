@@ -22,7 +22,7 @@ class Diagnostic(msgspec.Struct, frozen=True, rename="camel"):
     code: str
     """For programs and translations. `other` stands for all that have no code of their own."""
     text: str
-    """What is the matter, in English. It quotes no secret."""
+    """The message, in English. It quotes no secret."""
     remedy: str = ""
     """What to do about it."""
     item: str = ""
