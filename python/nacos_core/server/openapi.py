@@ -108,9 +108,11 @@ class _Schemas:
         for endpoint in endpoints:
             types += [endpoint.response] if endpoint.response is not None else []
             types += [each.body.schema for each in endpoint.declarations if each.body is not None and each.body.schema]
-        found, self.components = msgspec.json.schema_components(
+        found, components = msgspec.json.schema_components(
             types, ref_template=_REFERENCE, schema_hook=lambda type: {"description": "Any JSON value."}
         )
+        # A default may be a tuple, which is no array for a validator.
+        self.components: _Json = msgspec.json.decode(msgspec.json.encode(components))
         self._schemas = {str(type): schema for type, schema in zip(types, found, strict=True)}
 
     def of(self, type: Any) -> _Json:
