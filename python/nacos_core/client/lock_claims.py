@@ -3,6 +3,7 @@
 import logging
 import math
 import os
+import re
 import socket
 from contextlib import suppress
 from typing import Final, Literal, TypeAlias
@@ -14,7 +15,6 @@ from nacos_core.client.connection import Connection
 from nacos_core.client.errors import ClientClosed, LockLost, LockTimeout, ServerRefused, Unreachable
 from nacos_core.client.session import NO_HANDLER, GrpcResponse, Session
 from nacos_core.common.lock_keys import qualify_key
-from nacos_core.common.patterns import compile_later
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.system.clock import monotonic_seconds
 
@@ -31,7 +31,7 @@ _SURE_SECONDS: Final = 15.0
 _RECONNECTION_SECONDS: Final = 3.0
 """A leader waits this long for a renewal over a new connection, which may need an election, before it steps down."""
 _LOOK_SECONDS: Final = 0.1
-_PROCESS: Final = compile_later(r"(.+ pid \d+) [0-9a-f]{32}")
+_PROCESS: Final = re.compile(r"(.+ pid \d+) [0-9a-f]{32}")
 """The owner that this client names. Other candidates see it, in a timeout and in the console."""
 _OVERLOADED: Final = (300, 503)
 

@@ -8,16 +8,14 @@ import re
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.patterns import compile_later
-
 if TYPE_CHECKING:
     from nacos_core.formats.binding.model import Unbindable
 
 _NAMED_COUNT: Final = 5
-_PLACES: Final = compile_later(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
+_PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
 """The place in an error of msgspec, and those in the text that ``validation`` makes of an error of pydantic."""
-_MISSING: Final = compile_later(r"^Object missing required field `([^`]*)`")
-_EXPECTED: Final = compile_later(
+_MISSING: Final = re.compile(r"^Object missing required field `([^`]*)`")
+_EXPECTED: Final = re.compile(
     r"(?:^Expected `|: Input should be a valid )(int|integer|float|number|bool|boolean|str|string|array|list|object)\b"
 )
 

@@ -1,11 +1,10 @@
 """Durations as people write them in options and settings."""
 
+import re
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
-
 SECONDS_OF: Final = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
-_PART: Final = compile_later(r"([0-9]{1,12}(?:\.[0-9]{1,6})?)(ms|min|[smhdw])")
+_PART: Final = re.compile(r"([0-9]{1,12}(?:\.[0-9]{1,6})?)(ms|min|[smhdw])")
 
 
 def read_duration(text: str) -> float | None:

@@ -5,14 +5,13 @@ so that a content has the same md5 as its file.
 """
 
 import os
+import re
 import sys
 from codecs import BOM_UTF8
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from nacos_core.common.patterns import compile_later
-
-_PEM_BOUNDARY: Final = compile_later(r"-----(?:BEGIN|END) [A-Z0-9 ]+-----")
+_PEM_BOUNDARY: Final = re.compile(r"-----(?:BEGIN|END) [A-Z0-9 ]+-----")
 
 
 class NotText(ValueError):

@@ -3,11 +3,9 @@
 import re
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
-
-DEVICE: Final = compile_later(r"(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)
+DEVICE: Final = re.compile(r"(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)
 """Before Windows 11, and for Git, such a name is a device with any extension."""
-_FORBIDDEN: Final = compile_later(r'[\x00-\x1f<>:"/\\|?*]|[. ]\Z')
+_FORBIDDEN: Final = re.compile(r'[\x00-\x1f<>:"/\\|?*]|[. ]\Z')
 
 
 def is_reserved(name: str) -> bool:

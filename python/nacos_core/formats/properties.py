@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.tree import Tolerance
 
 _BLANK: Final = r"[ \t\f\r\n]"
@@ -17,13 +16,13 @@ _LINE: Final = (
     rf"(?>[ \t\f]|{_CONTINUATION})*+(?P<separator>[=:]?)[ \t\f]*+"
     rf"(?P<value>(?>[^\\\r\n]++|{_ESCAPED}|{_CONTINUATION})*+))"
 )
-_next_line = compile_later(rf"{_BLANK}*+{_LINE}")
-_next_lenient_line = compile_later(rf"[\s\ufeff]*+{_LINE}")
+_next_line = re.compile(rf"{_BLANK}*+{_LINE}")
+_next_lenient_line = re.compile(rf"[\s\ufeff]*+{_LINE}")
 """Files that were joined have byte order marks before their lines."""
-_continuation = compile_later(rf"({_ESCAPED})|{_CONTINUATION}")
-_line_end = compile_later(r"\r\n|\r|\n")
-_item = compile_later(r"(?!\Z)[ \t\f]*((?>\\.|[^\\,])*+),?", re.DOTALL)
-_escape = compile_later(r"\\(u[0-9a-fA-F]{4}|.)")
+_continuation = re.compile(rf"({_ESCAPED})|{_CONTINUATION}")
+_line_end = re.compile(r"\r\n|\r|\n")
+_item = re.compile(r"(?!\Z)[ \t\f]*((?>\\.|[^\\,])*+),?", re.DOTALL)
+_escape = re.compile(r"\\(u[0-9a-fA-F]{4}|.)")
 _CONTROLS: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
 

@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.properties import read_entries
 from nacos_core.formats.tree import Node
@@ -14,12 +13,12 @@ PROBLEM: Final = f"{_NAME} cannot stand here: replace it with a plain space"
 _NO_BREAK: Final = "\u00a0\u2007\u202f"
 _ALL: Final = _NO_BREAK + "\u2002\u2003\u2009\u3000"
 """A Chinese text may begin or end with a wide space, but no key does."""
-_ANY: Final = compile_later(f"[{_ALL}]")
-_AROUND_KEY: Final = compile_later(rf"\A-?[{_ALL}]|[{_ALL}]\Z|:[{_ALL}]")
-_AROUND_VALUE: Final = compile_later(rf"\A[{_NO_BREAK}]|[{_NO_BREAK}](?:\Z|#)")
-_AS_STRUCTURE: Final = compile_later(rf"(?:-|[\w.-]++:)?[{_ALL}]")
+_ANY: Final = re.compile(f"[{_ALL}]")
+_AROUND_KEY: Final = re.compile(rf"\A-?[{_ALL}]|[{_ALL}]\Z|:[{_ALL}]")
+_AROUND_VALUE: Final = re.compile(rf"\A[{_NO_BREAK}]|[{_NO_BREAK}](?:\Z|#)")
+_AS_STRUCTURE: Final = re.compile(rf"(?:-|[\w.-]++:)?[{_ALL}]")
 """At the beginning of a line, this was meant as an indentation, an item or a key."""
-_BETWEEN_TOKENS: Final = compile_later(
+_BETWEEN_TOKENS: Final = re.compile(
     rf"""(?:^[ \t-]*+|(?:"\s?:|["\]}}],|[{{\[]|^[ \t-]*+[\w.-]++ ?[:=]) *+)[{_ALL}]""", re.M
 )
 

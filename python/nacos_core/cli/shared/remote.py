@@ -1,6 +1,7 @@
 """The options that name a running server, and the client that they open."""
 
 import os
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from functools import partial, wraps
@@ -15,7 +16,6 @@ from nacos_core.cli.shared.commands import combine, flag, option
 from nacos_core.cli.shared.own_node import find_own_node
 from nacos_core.cli.shared.target import CommandReader, Target
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
-from nacos_core.common.patterns import compile_later
 from nacos_core.common.wording import Reader, join
 
 if TYPE_CHECKING:
@@ -40,10 +40,10 @@ _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe
 """All other commands name their target in a terminal."""
 _HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "wait", "report", "backup")
 """All other commands may write, so they refuse a target that is in doubt."""
-_LOGIN_IN_URL: Final = compile_later(r"(^|,|//)[^/,]*@")
+_LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
-_PLAIN_NAME: Final = compile_later(r"[\w.:@/-]+")
+_PLAIN_NAME: Final = re.compile(r"[\w.:@/-]+")
 """A shell would expand other characters in the names of a server."""
 
 

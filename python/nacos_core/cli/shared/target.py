@@ -4,6 +4,7 @@ Each cluster counts its changes from 1, so a command that is pasted without its 
 and the client library do not know how the user has named the target, so they name only the action.
 """
 
+import re
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Final, NamedTuple
@@ -12,11 +13,10 @@ import click
 from msgspec.structs import replace
 
 from nacos_core.cli.catalog import TOOLS
-from nacos_core.common.patterns import compile_later
 from nacos_core.common.wording import Action, Parameter, Reader, spell_command, spell_option
 from nacos_core.system.platforms import PLATFORM
 
-_PLAIN_WORD: Final = compile_later(r"[\w.:/-]+")
+_PLAIN_WORD: Final = re.compile(r"[\w.:/-]+")
 _LOCAL_TOOLS: Final = ("context", "dev", "restore")
 """They ask no server, and some of them cannot be imported without the core."""
 _PLACE: Final = ("namespace", "group")

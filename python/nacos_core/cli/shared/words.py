@@ -3,6 +3,7 @@
 ``-1`` and ``- a`` are arguments. An option is never a value: ``-m $UNSET --dry-run`` must not write.
 """
 
+import re
 from collections import deque
 from collections.abc import Sequence
 from typing import Final
@@ -11,10 +12,9 @@ import click
 
 from nacos_core.cli.shared.guesses import MEANT_OPTIONS, hint_at_dry_run, hint_at_surplus
 from nacos_core.common.objections import explain_unknown_code
-from nacos_core.common.patterns import compile_later
 from nacos_core.common.suggestions import guess_of
 
-_NUMBER: Final = compile_later(r"-\d+|-\d*\.\d+")
+_NUMBER: Final = re.compile(r"-\d+|-\d*\.\d+")
 
 
 class Words:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Collection, Iterator
 from functools import lru_cache, partial
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.known_texts import Span, find_known
 from nacos_core.formats.masking.secret_names import Role, find_random, find_role, is_secret, is_secret_name, is_topic
@@ -22,7 +21,7 @@ _TEXTS_COUNT: Final = 512
 _LEAD_CHARACTERS: Final = 400
 """How far before a secret the start of its comment is sought."""
 
-_named = compile_later(
+_named = re.compile(
     r"(?<![\w.-])(?P<name>(?:(?i:api|access|secret|private) )?[\w.-]++)[\"']?"
     r" *+(?P<sign>[:=\uff1a]) *+"
     r"(?=(?:\"(?P<double>[^\"\n]++)\"|'(?P<single>[^'\n]++)'|(?P<word>[!-~]++)(?![^\W\d_]))(?P<rest> ++\w)?)"
@@ -36,9 +35,9 @@ _is_pointer = re.compile(
 """It says where the password is. Other words after ``password:`` may be a passphrase."""
 _is_mixed = re.compile(r"(?=[!-~]*?\d)(?=[!-~]*?[A-Za-z])[!-~]{7,}+").fullmatch
 _is_token = re.compile(r"[!-~]++").fullmatch
-_comment_sign = compile_later(r"(?:(?:^\s*+|\s)[#;!]|(?:^\s*+)?(?://|/\*|<!--))[#\s*-]*+")
-_setting = compile_later(r"(?:export |set |ENV )?(?P<key>[\w.\[\]/$@-]++)(?:\s*+(?P<sign>[:=]++)\s*+|\s++)", re.ASCII)
-_default = compile_later(r"(?P<key>[\w.-]++) ?[(\uff08](?i:default|\u9ed8\u8ba4\w?)(?P<sign>[:\uff1a]) *+")
+_comment_sign = re.compile(r"(?:(?:^\s*+|\s)[#;!]|(?:^\s*+)?(?://|/\*|<!--))[#\s*-]*+")
+_setting = re.compile(r"(?:export |set |ENV )?(?P<key>[\w.\[\]/$@-]++)(?:\s*+(?P<sign>[:=]++)\s*+|\s++)", re.ASCII)
+_default = re.compile(r"(?P<key>[\w.-]++) ?[(\uff08](?i:default|\u9ed8\u8ba4\w?)(?P<sign>[:\uff1a]) *+")
 _has_markup = re.compile(r"[<>{\[\"]|\*/|(?<!\w)'").search
 
 

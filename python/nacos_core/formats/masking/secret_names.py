@@ -8,7 +8,6 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.masking.effort import CACHED_COUNT, spend, spend_once
 from nacos_core.formats.masking.known_texts import Span
 
@@ -63,8 +62,8 @@ def match_any(patterns: Iterable[str]) -> str:
     return "|".join(branches)
 
 
-_word = compile_later(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+|[^\W\da-zA-Z_]+")
-_segment = compile_later(r"[^.\[\]]+")
+_word = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+|[^\W\da-zA-Z_]+")
+_segment = re.compile(r"[^.\[\]]+")
 _has_secret_word = re.compile(match_any(SECRET_WORDS)).search
 _ends_as_secret = re.compile(
     rf"(?:(?:{'|'.join(SECRET_WORDS)})s?|(?:{_KINDS}) ?keys?|(?:secret|access ?key) ?id|\bauth)\Z"
@@ -89,14 +88,14 @@ _is_plain = re.compile(
     r"|(?>[a-z]++\.){2,}+[A-Za-z]++|X(?>-[A-Z][A-Za-z]*+)++"
 ).fullmatch
 _is_name = re.compile(r"[a-z][a-zA-Z_-]*+(?>[.:][a-zA-Z_-]*+)++").fullmatch
-_token = compile_later(r"[A-Za-z\d+/_=-]{16,}+")
-_run = compile_later(r"[A-Za-z\d]{16,}+")
+_token = re.compile(r"[A-Za-z\d+/_=-]{16,}+")
+_run = re.compile(r"[A-Za-z\d]{16,}+")
 _has_hex = re.compile(r"[\da-f]{32}|[\dA-F]{32}").search
-_public_block = compile_later(
+_public_block = re.compile(
     r"-----BEGIN ((?:[A-Z]{1,9} )?(?:CERTIFICATE|PUBLIC KEY))-----(?>[A-Za-z\d+/=\s]++|\\[\\nr\r\n])*+-----END \1-----"
     r"|PublicKeyToken=[\da-fA-F]{16}\b"
 )
-_issued = compile_later(
+_issued = re.compile(
     r"(?<![\w-])(?:(?:sk|xox[a-z]|glpat)-|(?:gh[pousr]|github_pat|[sr]k_live)_|AKIA|LTAI|AIza|eyJ)[\w.-]{12,}+"
     r"|\$?\$(?:2[aby]|apr1|argon2id?|[156])\$[\w$./=,+]{20,}+"
     r"|(?<=\{cipher\})[\w+/=]++|(?<=\bENC\()[\w+/=]++|(?<=/hook/)[\w-]{20,}+"

@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.known_texts import Span
 from nacos_core.formats.masking.secret_names import (
@@ -41,73 +40,73 @@ _WORD_CHARACTERS: Final = 32
 _SENTENCE_CHARACTERS: Final = 160
 """Distance within which a word of a sentence belongs to a password word."""
 
-_hint = compile_later(match_any((*_WORDS, "@", "bearer", r"-(?<=\s-)[apu]", "{cipher", r"enc\(", "$[1256a]", "\\u")))
-_long_word = compile_later(r"(?<![\w+/-])[\w+/-]{16}")
-_name_start = compile_later(r"(?<![\w.-])[\w.-]*+\Z")
-_escape = compile_later(r"\\u([0-9a-fA-F]{4})")
-_quoted = compile_later(_QUOTED, re.S)
-_bracket = compile_later(rf"{_QUOTED}|(?<=\s)(?:#|//)[^\n]*+|[\[\]{{}}]", re.S)
-_rest_of_line = compile_later(r"(?>[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
-_next_line = compile_later(r"(?>[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
-_line_key = compile_later(
+_hint = re.compile(match_any((*_WORDS, "@", "bearer", r"-(?<=\s-)[apu]", "{cipher", r"enc\(", "$[1256a]", "\\u")))
+_long_word = re.compile(r"(?<![\w+/-])[\w+/-]{16}")
+_name_start = re.compile(r"(?<![\w.-])[\w.-]*+\Z")
+_escape = re.compile(r"\\u([0-9a-fA-F]{4})")
+_quoted = re.compile(_QUOTED, re.S)
+_bracket = re.compile(rf"{_QUOTED}|(?<=\s)(?:#|//)[^\n]*+|[\[\]{{}}]", re.S)
+_rest_of_line = re.compile(r"(?>[^\\\r\n]++|\\(?:\r\n|.)?)*+", re.S)
+_next_line = re.compile(r"(?>[ \t]*+(?:\r\n|[\r\n]))++([ \t]*+)(#++[ \t]*+)?([^\r\n]*+)")
+_line_key = re.compile(
     r"(?<![^\r\n])(?P<prefix>[ \t\ufeff]*+(?>[#!;/]++[ \t]*+|[-?][ \t]++)*+)(?P<key>[^\r\n:=\uff1a\uff1d<{,]*+)"
 )
-_table = compile_later(r"^[ \t\ufeff]*+\[([^\n=,#;]*+)(?:[#;].*+)?$", re.M)
-_assignment = compile_later(r"^[ \t]*+(?:[\w.\-]++[ \t]*+=[ \t]*+(?=[^\s=])|(?=\S))", re.M)
-_separator = compile_later(rf"\s*+{_SEPARATOR}")
-_first_word = compile_later(r"([^\s\"']++)[ \t]++(?=\S)")
-_inline_key = compile_later(
+_table = re.compile(r"^[ \t\ufeff]*+\[([^\n=,#;]*+)(?:[#;].*+)?$", re.M)
+_assignment = re.compile(r"^[ \t]*+(?:[\w.\-]++[ \t]*+=[ \t]*+(?=[^\s=])|(?=\S))", re.M)
+_separator = re.compile(rf"\s*+{_SEPARATOR}")
+_first_word = re.compile(r"([^\s\"']++)[ \t]++(?=\S)")
+_inline_key = re.compile(
     rf"(?:{match_any(_WORDS)})(?i:{_NAME_REST}((?:(?:''|[\"']|&quot;)\]?\s*+|[ \t]*+){_SEPARATOR}"
     r"|(?:[ \t]++|\()(?=[\"'][^\s\"',\]}])|(?<=[A-Z])',[ \t]*+(?='[^']*+'\)))?)"
 )
-_option = compile_later(
+_option = re.compile(
     r"(?:(?<![\w-])--|Header=|\bENV )([\w.-]++)[\"']?(?:,\s*+|[ \t]*+\r?\n[ \t]*+-[ \t]++|[ \t]++)(?=[^\s-])"
 )
-_program = compile_later(r"mysql|mariadb|redis-cli|curl")
-_short_option = compile_later(
+_program = re.compile(r"mysql|mariadb|redis-cli|curl")
+_short_option = re.compile(
     r"\b(?:(?:mysql|mariadb)[\w-]{0,9}\s[^\n;|&]{0,200}?(?<=\s)-p|redis-cli\s[^\n;|&]{0,200}?(?<=\s)-a\s++"
     r"|curl\s[^\n;|&]{0,200}?(?<=\s)(?:-u|--user)\s*+[\"']?[\w.@-]{0,99}+:)(\"[^\"]*+\"|'[^']*+'|\S++)"
 )
-_bearer = compile_later(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
-_closed = compile_later(r"([\"'`])(?>(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
-_closed_assignment = compile_later(r"=[ \t]*+\"[^\"\\\r\n]*+\"[ \t]*+(?![^\r\n])")
-_variable_in_command = compile_later(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?>_[A-Z\d]++)++)\1(?=\s++[-|&])")
-_reference = compile_later(
+_bearer = re.compile(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
+_closed = re.compile(r"([\"'`])(?>(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
+_closed_assignment = re.compile(r"=[ \t]*+\"[^\"\\\r\n]*+\"[ \t]*+(?![^\r\n])")
+_variable_in_command = re.compile(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?>_[A-Z\d]++)++)\1(?=\s++[-|&])")
+_reference = re.compile(
     r"(?:\$\{[\w.-]++:-?|\\?[\"']|\{)?1_{5}\w*+(?:\\?[\"']|\})?"
     r"(?= *+[;,](?:\s*+[\w .-]++=|\s*+\Z|\s*+[\"'\r\n])|[ \t]++(?:-|\w++=))"
 )
 """The stand-in for a reference to a value, before the next field. Only the reference is then the secret."""
-_prose = compile_later(r"[\u4e00-\u9fff]|[a-z-]++\u3001")
+_prose = re.compile(r"[\u4e00-\u9fff]|[a-z-]++\u3001")
 """The start of a Chinese sentence or enumeration."""
-_here_document = compile_later(r"<<[-~]?[\"']?(\w++).*?(?:^[ \t]*+\1\b|\Z)", re.S | re.M)
-_yaml_properties = compile_later(r"(?:[!&]\S*+[ \t]++){0,2}")
-_after_value = compile_later(r"[ \t]*+(?:[,}\]>\r\n]|/>|\Z)|[ \t]++[\w:.-]++=")
-_after_item = compile_later(r"[ \t]*+[,:=.#/\]}\r\n]")
-_flow_key = compile_later(r"[{\[,]\s*+[\w .-]*+\Z")
-_flow_value = compile_later(r"[^,}]*+")
-_query_key = compile_later(r"[?&][\w.-]*+\Z")
-_query_value = compile_later(r"(?>[^&\r\n]++|&(?![\w;]++=))*+")
-_default = compile_later(r"(?>-|\?[^{}\r\n]*+)?+([^{}\r\n]*+)(?=\})")
+_here_document = re.compile(r"<<[-~]?[\"']?(\w++).*?(?:^[ \t]*+\1\b|\Z)", re.S | re.M)
+_yaml_properties = re.compile(r"(?:[!&]\S*+[ \t]++){0,2}")
+_after_value = re.compile(r"[ \t]*+(?:[,}\]>\r\n]|/>|\Z)|[ \t]++[\w:.-]++=")
+_after_item = re.compile(r"[ \t]*+[,:=.#/\]}\r\n]")
+_flow_key = re.compile(r"[{\[,]\s*+[\w .-]*+\Z")
+_flow_value = re.compile(r"[^,}]*+")
+_query_key = re.compile(r"[?&][\w.-]*+\Z")
+_query_value = re.compile(r"(?>[^&\r\n]++|&(?![\w;]++=))*+")
+_default = re.compile(r"(?>-|\?[^{}\r\n]*+)?+([^{}\r\n]*+)(?=\})")
 """After ``${NAME:``. Shells write ``:-`` before a default, and ``:?`` before a message."""
-_indent = compile_later(r"[ \t]*+")
-_blank = compile_later(r"\s*+")
-_pair_name = compile_later(r"(?:name|key)[\"']?\s*+[:=>]\s*+(?:[\"']|<!\[CDATA\[)?([^\s\"'<,}]++)", re.I)
-_pair_value = compile_later(rf"(?<![\w/])value(?:>|[\"']?[ \t]*+{_SEPARATOR})", re.I)
-_anchor = compile_later(r"(?<![^\s\[{,])&[\w-]++[ \t]*+")
-_alias = compile_later(r"(?<![^\s\[{,])\*[\w-]")
-_tag = compile_later(r"<(/?)([\w:.-]++)((?>[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
-_tag_or_text = compile_later(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
-_url = compile_later(r":(?://|\\/\\/)((?>\\\r?\n[ \t]*+|(?!,[a-z]{1,16}://)\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
-_tag_or_folder = compile_later(r":[\w/]")
-_after_service = compile_later(r"(?:(?<=-auth)|(?<=identity)):(?:\d{2,5}+|latest|dev|v?\d++\.[\w.-]++)(?![^\s/\"',])")
-_host = compile_later(r"@(?!sha\d)[\w.-]++:\d")
-_user = compile_later(r"(?<![^\s=,\"'>])(?!jdbc)[\w.%-]++[:/](?!//)(\S++)\Z")
-_go_address = compile_later(r"(?<!\S)\S*?@(?:tcp|unix)\(")
-_private_key = compile_later(r"---- ?BEGIN [A-Z\d ]{0,30}PRIVATE KEY[A-Z ]{0,9}-++(.*?)(?:-{4,5} ?END|\Z)", re.S)
-_mention = compile_later(rf"(?:{match_any((*SECRET_WORDS, 'key'))})(?a:\w{{0,9}}+)(?=[,:]? |[^\0-~])")
-_verb = compile_later(r"(?i)(?<![\w.-])(?:pin|pass) (?!is |was )")
-_sentence = compile_later(r" ?(?P<next>[a-z]*+)(?>[^\r\n.;\u3002\uff1b]++|[.;](?=[!-~]))*+")
-_linked = compile_later(
+_indent = re.compile(r"[ \t]*+")
+_blank = re.compile(r"\s*+")
+_pair_name = re.compile(r"(?:name|key)[\"']?\s*+[:=>]\s*+(?:[\"']|<!\[CDATA\[)?([^\s\"'<,}]++)", re.I)
+_pair_value = re.compile(rf"(?<![\w/])value(?:>|[\"']?[ \t]*+{_SEPARATOR})", re.I)
+_anchor = re.compile(r"(?<![^\s\[{,])&[\w-]++[ \t]*+")
+_alias = re.compile(r"(?<![^\s\[{,])\*[\w-]")
+_tag = re.compile(r"<(/?)([\w:.-]++)((?>[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
+_tag_or_text = re.compile(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
+_url = re.compile(r":(?://|\\/\\/)((?>\\\r?\n[ \t]*+|(?!,[a-z]{1,16}://)\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
+_tag_or_folder = re.compile(r":[\w/]")
+_after_service = re.compile(r"(?:(?<=-auth)|(?<=identity)):(?:\d{2,5}+|latest|dev|v?\d++\.[\w.-]++)(?![^\s/\"',])")
+_host = re.compile(r"@(?!sha\d)[\w.-]++:\d")
+_user = re.compile(r"(?<![^\s=,\"'>])(?!jdbc)[\w.%-]++[:/](?!//)(\S++)\Z")
+_go_address = re.compile(r"(?<!\S)\S*?@(?:tcp|unix)\(")
+_private_key = re.compile(r"---- ?BEGIN [A-Z\d ]{0,30}PRIVATE KEY[A-Z ]{0,9}-++(.*?)(?:-{4,5} ?END|\Z)", re.S)
+_mention = re.compile(rf"(?:{match_any((*SECRET_WORDS, 'key'))})(?a:\w{{0,9}}+)(?=[,:]? |[^\0-~])")
+_verb = re.compile(r"(?i)(?<![\w.-])(?:pin|pass) (?!is |was )")
+_sentence = re.compile(r" ?(?P<next>[a-z]*+)(?>[^\r\n.;\u3002\uff1b]++|[.;](?=[!-~]))*+")
+_linked = re.compile(
     r"(?:(?P<link>(?i:\b(?:is|was|to|now|be|from(?= \S++ to ))) |[:=] |[-=]>|[为是成从由到\u2192\uff1a])|\A) *+"
     r"(?=\"(?P<double>[^\"]{7,}+)\"|'(?P<single>[^']{7,}+)'|(?P<word>[!-~]*[^\W_][!#-&*+=?@^~]*+))",
     re.ASCII,

@@ -5,21 +5,20 @@ import re
 from collections import Counter
 from typing import NamedTuple
 
-from nacos_core.common.patterns import compile_later
 from nacos_core.formats.masking.effort import spend
 from nacos_core.formats.masking.leaf import Leaf, Unreadable, require
 from nacos_core.formats.masking.secret_names import Path
 from nacos_core.formats.tree import LENIENT_DEPTH_MAX
 
-_markup = compile_later(
+_markup = re.compile(
     r"(?P<text>[^<]++)|<!\[CDATA\[(?P<data>.*?)\]\]>|<!--(?P<comment>.*?)-->"
     r"|<[?!](?P<declaration>[A-Za-z](?>[^>\[]++|\[[^\]]*+\])*+)>|</(?P<closed>[\w:.-]++)\s*+>"
     r"|<(?P<name>[\w:.-]++)(?P<attributes>(?>\s++[\w:.-]++\s*+=\s*+(?:\"[^\"<]*+\"|'[^'<]*+'))*+)\s*+(?P<empty>/?)>",
     re.S,
 )
-_attribute = compile_later(r"([\w:.-]++)\s*+=\s*+(\"[^\"]*+\"|'[^']*+')")
-_entity = compile_later(r"&#?\w{1,8};")
-_xml_start = compile_later(r"[\s\ufeff]*+(?=<)")
+_attribute = re.compile(r"([\w:.-]++)\s*+=\s*+(\"[^\"]*+\"|'[^']*+')")
+_entity = re.compile(r"&#?\w{1,8};")
+_xml_start = re.compile(r"[\s\ufeff]*+(?=<)")
 
 
 class _Element(NamedTuple):

@@ -3,23 +3,21 @@
 import re
 from typing import Final
 
-from nacos_core.common.patterns import compile_later
-
 _MALFORMED: Final = re.compile(rb"(?<!\\)(?>\\\\)*+\\u(?![0-9a-fA-F]{4})")
 _LINE_END: Final = rb"(?:\r\n|\r|\n|\Z)"
 _CONTINUATIONS: Final = rb"(?>\\%b[ \t\f]*+)*+" % _LINE_END
 _CHARACTER: Final = rb"(?:%b(?>\\u[0-9a-fA-F]{4}|\\.|[^\\\r\n])?+)" % _CONTINUATIONS
 """One character or escape. It is empty at the end of a line."""
 _PLAIN_LINES: Final = re.compile(rb"(?>[^#!\\\r\n]*+\r?\n)++")
-_REST: Final = compile_later(rb"[^\r\n]*%b" % _LINE_END)
-_ENTRY: Final = compile_later(rb"(?P<read>(?>[^\\\r\n]++|\\%b|\\.)*+)%b" % (_LINE_END, _LINE_END))
-_COMMENT: Final = compile_later(
+_REST: Final = re.compile(rb"[^\r\n]*%b" % _LINE_END)
+_ENTRY: Final = re.compile(rb"(?P<read>(?>[^\\\r\n]++|\\%b|\\.)*+)%b" % (_LINE_END, _LINE_END))
+_COMMENT: Final = re.compile(
     rb"(?P<read>(?P<indent>[ \t\f]+)?%b\\?(?P<sign>[#!])" % _CONTINUATIONS
     + rb"(?(indent)%b|(?:%b\\?-){0,2}%b{2}))" % (_CHARACTER, _CONTINUATIONS, _CHARACTER)
     + _REST.pattern
 )
 """A comment. Spring reads one character after an indented sign; otherwise up to two hyphens and two characters."""
-_SEPARATOR: Final = compile_later(rb"[#!]---[ \t\f]*%b" % _LINE_END)
+_SEPARATOR: Final = re.compile(rb"[#!]---[ \t\f]*%b" % _LINE_END)
 
 
 def find_malformed_escape(data: bytes) -> int | None:
