@@ -46,7 +46,8 @@ def test_secrets_are_skipped_without_any_gitignore(tmp_path: Path) -> None:
         ("out/\n!out/keep", ["out/keep", "b/out/a"], ["c/out"]),
         ("*\n!*/\n!*.txt", ["a/b.py"], ["a/b.txt"]),
         ("a/**\n!a/keep\n**/b/c\nd/**/e", ["a/x/y", "x/b/c", "d/e", "d/x/y/e"], ["a/keep", "x/d/e"]),
-        ("[a-c]?\n[!a-z][[:digit:]]\n[", ["b1", "Z9"], ["d1", "b12", "["]),
+        ("[a-c]?\n[!a-z][[:digit:]]\n[", ["b1", "Z9"], ["d1", "b12"]),
+        ("*.log\n!docs\n{a,b}\n@(c)", ["docs/a.log", "{a,b}"], ["a", "c"]),
         ("\ufeffa \r\n#b\r\n\\#c\r\nd\\ e\r\n\\!f", ["a", "#c", "d e", "!f"], ["#b"]),
     ],
 )

@@ -20,7 +20,7 @@ TESTS = {
     "cryptography": "test_certificates.py",
     "django": "test_database_logins.py",
     "dnspython": "test_dns_answers.py",
-    "dulwich": "test_ai_files.py",
+    "wcmatch": "test_ai_files.py",
     "h2": "test_grpc_engine.py test_client_bursts.py",
     "httpx": "test_secure_calls.py",
     "httpx2": "test_http_connections.py test_outbound.py",

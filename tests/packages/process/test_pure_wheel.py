@@ -104,7 +104,7 @@ def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
         described = email.message_from_bytes(archive.read(f"nacos_core-{nacos_core.__version__}.dist-info/METADATA"))
     needed = {Requirement(each).name for each in described.get_all("Requires-Dist", []) if "extra" not in each}
     for_http = {"h2", "httpcore2", "httpx2", "hyperframe"}
-    for_files = {"dulwich", "python-dotenv", "pyyaml", "tomli", "webencodings"}
+    for_files = {"wcmatch", "python-dotenv", "pyyaml", "tomli", "webencodings"}
     assert needed == {"anyio", "click", "jinja2", "msgspec", "rich", *for_files, *for_http}
 
 

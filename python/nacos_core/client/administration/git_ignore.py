@@ -1,19 +1,17 @@
 """Tells which files Git ignores, without Git, and also outside a repository (see the manual page gitignore)."""
 
-import io
 import os
 import re
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from nacos_core.common.text_files import NotText, decode_chunks, from_system
 from nacos_core.errors import SettingsError
 from nacos_core.system.platforms import PLATFORM
 
-if TYPE_CHECKING:
-    from dulwich.ignore import Pattern
-
+_strip_end = re.compile(r"(?<!\\) *\r?$|\r$").sub
 _find_excludes_file = re.compile(r'^\s*excludesfile\s*=\s*"?(.*?)"?\s*$', re.IGNORECASE | re.MULTILINE).findall
 
 
@@ -23,17 +21,15 @@ class Rule(NamedTuple):
     source: Path
     folder: Path
     """The absolute folder to which the pattern is relative."""
-    pattern: Pattern
-
-    @property
-    def ignores(self) -> bool:
-        """Whether it ignores its matches. Otherwise it takes them back."""
-        return self.pattern.is_exclude
+    is_match: Callable[[bytes], bool]
+    ignores: bool
+    """It ignores its matches. Otherwise it takes them back."""
+    is_for_folders: bool
 
     def matches(self, path: Path, *, is_folder: bool) -> bool:
         """Return whether it names this path itself. Git never looks into an ignored folder."""
         name = from_system(path.relative_to(self.folder).as_posix())
-        return self.pattern.matches(name.encode(errors="surrogateescape"), is_folder)
+        return (is_folder or not self.is_for_folders) and self.is_match(name.encode(errors="surrogateescape"))
 
 
 def find_source(rules: list[Rule], path: Path, *, is_folder: bool) -> Path | None:
@@ -73,14 +69,23 @@ def read_rules(folder: Path, source: Path | None = None) -> list[Rule]:
     source = source or folder / ".gitignore"
     if not source.is_file():
         return []
-    from dulwich.ignore import IgnoreFilter, read_ignore_patterns
-
     try:  # Git cannot read the UTF-16 of PowerShell, but its author means the same
-        content = "".join(decode_chunks([source.read_bytes()])).encode(errors="surrogateescape")
+        lines = "".join(decode_chunks([source.read_bytes()])).split("\n")
     except NotText as error:
         raise SettingsError(f"{source} is {error}") from None
-    found = IgnoreFilter(read_ignore_patterns(io.BytesIO(content)), ignorecase=PLATFORM.has_windows_names)
-    return [Rule(source, folder, each) for each in found.patterns]
+    lines = [_strip_end("", each) for each in lines if not each.startswith("#")]
+    return [_read_rule(source, folder, each) for each in lines if each.strip("!/")]
+
+
+def _read_rule(source: Path, folder: Path, line: str) -> Rule:
+    from wcmatch import glob
+
+    pattern = re.sub(r"\*{3,}", "**", line.removeprefix("!").removesuffix("/"))
+    pattern = pattern.removeprefix("/") if "/" in pattern else f"**/{pattern}"
+    pattern += "/*" if pattern.endswith("/**") else ""  # for Git, `a/**` is not `a` itself
+    flags = glob.GLOBSTAR | glob.DOTGLOB | glob.FORCEUNIX | (glob.IGNORECASE if PLATFORM.has_windows_names else 0)
+    is_match = glob.compile(pattern.encode(errors="surrogateescape"), flags=flags).match
+    return Rule(source, folder, is_match, ignores=not line.startswith("!"), is_for_folders=line.endswith("/"))
 
 
 def read_outer_rules(folder: Path) -> list[Rule]:
