@@ -37,7 +37,14 @@ class _OwnModules:
         return PathFinder.find_spec(name, path, target) if name.startswith("nacos_core.") else None
 
 
-sys.meta_path.insert(0, _OwnModules)
+@contextmanager
+def _importing_unchanged() -> Iterator[None]:
+    """Use that finder while a server starts, which imports most of the package."""
+    sys.meta_path.insert(0, _OwnModules)
+    try:
+        yield
+    finally:
+        sys.meta_path.remove(_OwnModules)
 
 
 _application_servers: Final[dict[pytest.Config, Server]] = {}
@@ -96,12 +103,15 @@ def pytest_exception_interact(call: pytest.CallInfo[object], report: pytest.Coll
 
 @contextmanager
 def _run_server(config: pytest.Config) -> Iterator[Server]:
-    from nacos_core import testing
-
     folder = config.getini("nacos_seeds")
     base = config.rootpath if config.inipath is None else config.inipath.parent
     seeds = base / folder if folder else None
-    with testing.server(seeds=seeds, stopped_clock=config.getini("nacos_stopped_clock")) as server:
+    with ExitStack() as resources:
+        with _importing_unchanged():
+            from nacos_core import testing
+
+            stopped_clock = config.getini("nacos_stopped_clock")
+            server = resources.enter_context(testing.server(seeds=seeds, stopped_clock=stopped_clock))
         try:
             yield server
         finally:
@@ -169,7 +179,8 @@ def nacos_client(nacos_server: Server) -> Iterator[BlockingClient]:
 def nacos_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """A new cluster with three members."""
     _fail_without_core()
-    from nacos_core import testing
+    with _importing_unchanged():
+        from nacos_core import testing
 
     with testing.cluster(stopped_clock=pytestconfig.getini("nacos_stopped_clock")) as cluster:
         yield cluster

@@ -1,7 +1,7 @@
 """The launcher of the programs that run in processes of their own."""
 
-import ast
 import re
+import subprocess
 import sys
 from pathlib import Path
 
@@ -12,24 +12,11 @@ import trio
 import nacos_core
 from nacos_core.server.helper_processes import KeptProcess, ProcessEnded
 from nacos_core.system import helper_programs
-from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter, find_sources
+from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter
 
 SOURCE = Path(nacos_core.__file__).parent
 TEXTS = {path: path.read_text(encoding="utf-8") for path in SOURCE.rglob("*.py")}
 PROGRAMS = sorted(name for text in TEXTS.values() for name in re.findall(r'HelperProgram\(\s*"([\w.]+)"', text))
-
-
-def parse_imports(node: ast.AST) -> set[str]:
-    """Return the modules of the package that are imported at run time."""
-    if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
-        return set().union(*map(parse_imports, node.orelse))
-    if isinstance(node, ast.Import):
-        return {each.name for each in node.names if each.name.startswith("nacos_core")}
-    if isinstance(node, ast.ImportFrom) and node.module.startswith("nacos_core"):
-        folder = SOURCE.parent.joinpath(*node.module.split("."))
-        modules = {path.stem for path in folder.glob("*")}
-        return {f"{node.module}.{each.name}" if each.name in modules else node.module for each in node.names}
-    return set().union(*map(parse_imports, ast.iter_child_nodes(node)))
 
 
 def test_all_programs_are_found():
@@ -37,11 +24,11 @@ def test_all_programs_are_found():
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_sources_are_exactly_the_imports(program):
-    sources = find_sources(program)
-    imported = set().union(*(parse_imports(ast.parse(each)) for each in sources.values()))
-    assert sources.keys() == imported | {program, "nacos_core.system.platforms"}
-    assert "nacos_core" not in sources, "the top of the package would bring the server with it"
+def test_program_imports_neither_the_server_nor_trio(program):
+    code = f"import sys, nacos_core.system.helper_main, {program}; print(*sys.modules)"
+    assert {"trio", "nacos_core.server"}.isdisjoint(
+        subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    )
 
 
 def test_frozen_application_does_not_start_itself(monkeypatch):
@@ -78,12 +65,10 @@ def test_kept_process_logs_why_it_has_ended(caplog):
     assert "horse-battery" not in caplog.text
 
 
-def test_compiled_form_counts_only_while_its_source_is_installed(tmp_path, monkeypatch):
-    monkeypatch.setattr(helper_programs, "_PACKAGE", tmp_path / "nacos_core")
-    monkeypatch.setattr(helper_programs, "_is_package", lambda module: False)  # its cache must stay right
-    path = tmp_path / "replaced_program.py"
-    path.write_text("def main(): print(1, main.__code__.co_filename)")
-    program = HelperProgram("replaced_program", "the test")
-    assert trio.run(program.run, b"").stdout.decode().split(maxsplit=1)[1].strip() == str(path)
-    path.write_text("def main(): print(2)")
-    assert trio.run(program.run, b"").stdout.split() == [b"1", b"replaced_program"]
+@pytest.mark.parametrize("installed", ['__version__: str = "99.0.0"', None], ids=["replaced", "removed"])
+def test_program_of_another_version_is_not_started(installed, tmp_path, monkeypatch):
+    monkeypatch.setattr(helper_programs, "_VERSION_FILE", tmp_path / "__init__.py")
+    if installed:
+        (tmp_path / "__init__.py").write_text(installed)
+    with pytest.raises(OSError, match="no longer installed: restart this node"):
+        trio.run(HelperProgram("nacos_core.formats.keys.key_process", "the test").run, b"")

@@ -251,11 +251,17 @@ def test_server_starts_early_only_with_the_option(tmp_path: Path) -> None:
 
 
 REWRITTEN = """
-import nacos_core.limits, other.part
+import sys, other.part
 
-def test_loaders():
-    names = [type(module.__loader__).__name__ for module in (other.part, nacos_core.limits)]
-    assert names == ["AssertionRewritingHook", "SourceFileLoader"]
+def find_hooks():
+    return [each for each in sys.meta_path if each.__module__.startswith("nacos_core")]
+
+def test_no_hook_without_a_server():
+    assert not find_hooks()
+
+def test_loaders(nacos_server):
+    names = [type(module.__loader__).__name__ for module in (other.part, sys.modules["nacos_core.node.node"])]
+    assert names == ["AssertionRewritingHook", "SourceFileLoader"] and not find_hooks()
 """
 
 
@@ -272,7 +278,7 @@ def test_pytest_does_not_compile_the_package_again(tmp_path: Path) -> None:
         "entry_points.txt": "[pytest11]\nother = other.plugin\n",
     }.items():
         (tmp_path / "other-1.dist-info" / name).write_text(text)
-    assert "1 passed" in run_pytest(tmp_path, test_loaders=REWRITTEN)
+    assert "2 passed" in run_pytest(tmp_path, test_loaders=REWRITTEN)
 
 
 def test_fixtures_are_documented() -> None:

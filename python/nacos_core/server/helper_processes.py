@@ -49,7 +49,6 @@ class KeptProcess:
         if self._process is None:
             limits = Limits(self._cpu_seconds, choose_memory_bytes())
             self._process = await self._program.start(self._open_process, limits)
-            request = self._program.first_line + request
         try:
             return await _exchange(self._process, request)
         except ProcessEnded as ended:

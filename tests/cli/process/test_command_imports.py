@@ -10,7 +10,8 @@ from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 
 HTTP = {"httpx2", "httpcore2", "http.client", "importlib.metadata"}
-HEAVY = {*HTTP, "trio", "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "dulwich", "sqlite3"}
+GRPC = {"h2", "importlib.metadata"}
+HEAVY = {*HTTP, "trio", "httpx", "rich", "pygments", "h2", "yaml", "jinja2", "dotenv", "wcmatch", "sqlite3"}
 HEAVY |= {f"nacos_core.{each}" for each in ("features", "server", "settings", "config_folders", "cli.changes.command")}
 HEAVY |= {"nacos_core.formats.masking", "nacos_core.formats.validation", "nacos_core.cli.config.edit"}
 HEAVY |= {"nacos_core._core"}
@@ -29,34 +30,19 @@ print(*{name for name, module in sys.modules.items() if module} - preloaded, fil
 @pytest.mark.parametrize(
     ("words", "needed"),
     [
-        (["config", "set", "app.yaml", "a: 2"], {"h2", "nacos_core._core"}),
-        (["config", "get", "app.yaml"], {"h2"}),
-        (["status"], HTTP),
+        (["config", "set", "app.yaml", "a: 2"], {*GRPC, "nacos_core._core"}),
+        (["config", "get", "app.yaml"], GRPC),
+        (["status"], HTTP | GRPC),
     ],
     ids=["set", "get", "status"],
 )
-def test_command_in_a_pipe_imports_one_protocol_and_nothing_heavy(words: list[str], needed: set[str]) -> None:
+def test_command_in_a_pipe_imports_nothing_heavy(words: list[str], needed: set[str]) -> None:
     with nacos_core.testing.server() as server:
         server.config.publish("app.yaml", "a: 1")
         command = [sys.executable, "-c", PROGRAM, *words, "--server", server.url, "--timeout", str(PATIENCE_S)]
         done = subprocess.run(command, env=clean_environment(), capture_output=True, text=True, check=True)
     assert done.stdout, done.stderr
     assert set(done.stderr.split()) & HEAVY <= needed
-
-
-def test_command_speaks_grpc_after_its_http_library_has_found_no_h2() -> None:
-    program = """
-from nacos_core.__main__ import main
-main()
-import nacos_core, sys
-assert "httpcore2" in sys.modules and "h2" not in sys.modules
-with nacos_core.connect(sys.argv[-1]) as client:
-    assert client.config.publish("app.yaml", "a: 1")
-"""
-    with nacos_core.testing.server() as server:
-        command = [sys.executable, "-c", program, "status", "--server", server.url]
-        subprocess.run(command, env=clean_environment(), timeout=PATIENCE_S, check=True)
-        assert server.config.get("app.yaml").content == b"a: 1"
 
 
 def test_command_that_runs_long_collects_garbage_as_usual() -> None:

@@ -19,7 +19,7 @@ read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 
 
 def load_program() -> HelperProgram:
-    """Return the program, as it was installed at the first call."""
+    """Return the program."""
     return HelperProgram("nacos_core.formats.validation.schema_process", "the validation process")
 
 
