@@ -3,6 +3,7 @@
 import asyncio
 import copy
 import pickle
+import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
@@ -16,12 +17,14 @@ from django.conf import settings as django_settings
 from django.db.utils import ConnectionHandler
 from sqlalchemy.ext.asyncio import create_async_engine
 
+from nacos_core import SettingsError
 from nacos_core.integrations import django as with_django
 from nacos_core.integrations import sqlalchemy as with_sqlalchemy
 from support.patience import PATIENCE_S, wait_until
 from support.postgres import needs_postgres, open_postgres
 
 QUERY = "SELECT current_user, count(*) FROM coupons"
+POSTGRES = "django.db.backends.postgresql"
 NUMBERS = count()
 
 
@@ -54,7 +57,7 @@ def change(client, live, user, password="x"):
 
 def describe_entry(login, port=5432, **more):
     return {
-        "ENGINE": "django.db.backends.postgresql",
+        "ENGINE": POSTGRES,
         "NAME": "postgres",
         "HOST": "127.0.0.1",
         "PORT": port,
@@ -70,6 +73,73 @@ def test_django_connects_with_the_present_login_and_keeps_the_name_of_a_test_dat
     change(nacos_client, live, "second")
     parameters = connection.get_connection_params()
     assert (connection.vendor, parameters["user"], parameters["dbname"]) == ("postgresql", "second", "test_shop")
+
+
+def test_django_keeps_the_engine_and_follows_a_move(nacos_client, live):
+    entry = with_django.follow(live, lambda it: describe_entry(it, HOST=f"{it.user}.db", NAME=f"of_{it.user}"))
+    change(nacos_client, live, "second")
+    assert [entry.get(key) for key in ("ENGINE", "HOST", "NAME")] == [POSTGRES, "second.db", "of_second"]
+
+
+def test_django_never_mixes_two_logins(nacos_client, live):
+    entry = with_django.follow(live, describe_entry)
+    user = entry["USER"]
+    live.value = Login("second", "new")
+    assert (user, entry["PASSWORD"]) == ("first", "")
+    assert (entry["USER"], entry["PASSWORD"]) == ("second", "new")
+
+
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_django_replaces_a_persistent_connection(nacos_client, live, tmp_path, monkeypatch, is_copy):
+    def describe(login):
+        return {"ENGINE": "django.db.backends.sqlite3", "NAME": tmp_path / login.user, "CONN_MAX_AGE": None}
+
+    def request():
+        connections["default"].close_if_unusable_or_obsolete()
+        with connections["default"].cursor() as cursor:
+            return cursor.execute("PRAGMA database_list").fetchone()[2], connections["default"].connection
+
+    entry = with_django.follow(live, describe)
+    connections = ConnectionHandler({"default": {**entry, "ATOMIC_REQUESTS": True} if is_copy else entry})
+    monkeypatch.setattr(with_django, "connections", connections)
+    first = request()
+    assert (first[0], request()) == (f"{tmp_path}/first", first)
+    change(nacos_client, live, "second")
+    second = request()
+    assert (second[0], request()) == (f"{tmp_path}/second", second)
+    connections.close_all()
+
+
+def test_django_refuses_the_pool_for_oracle(live):
+    with pytest.raises(SettingsError, match="Oracle"):
+        with_django.follow(live, lambda _: {"ENGINE": "django.db.backends.oracle", "OPTIONS": {"pool": True}})
+
+
+@pytest.mark.parametrize("is_earlier", [False, True])
+def test_sqlalchemy_gives_other_listeners_the_options_of_both_urls(live, is_earlier):
+    def note(_dialect, _entry, _arguments, named):
+        raise LookupError(named)
+
+    engine = sqlalchemy.create_engine("mysql+pymysql://?ssl_ca=/ca.pem&charset=latin1&connect_timeout=3&port=1")
+    if is_earlier:
+        sqlalchemy.event.listen(engine, "do_connect", note)
+    with_sqlalchemy.follow(engine, live, lambda it: f"mysql://{it.user}@127.0.0.1:2/shop?charset=utf8mb4")
+    if not is_earlier:
+        sqlalchemy.event.listen(engine, "do_connect", note)
+    assert (engine.url.drivername, engine.url.username, engine.url.port) == ("mysql+pymysql", "first", 2)
+    with pytest.raises(LookupError) as caught:
+        engine.connect()
+    expected = {"user": "first", "port": 2, "ssl": {"ca": "/ca.pem"}, "charset": "utf8mb4", "connect_timeout": 3}
+    assert {name: caught.value.args[0][name] for name in expected} == expected
+
+
+def test_sqlalchemy_refuses_an_engine_with_its_own_creator(live):
+    with closing(sqlite3.connect(":memory:")) as own:
+        engine = with_sqlalchemy.follow(
+            sqlalchemy.create_engine("sqlite://", creator=lambda: own), live, lambda _: "sqlite://"
+        )
+        with pytest.raises(SettingsError, match="creator"):
+            engine.connect()
 
 
 def test_sqlalchemy_replaces_a_pooled_connection_and_keeps_its_own_arguments(nacos_client, live, tmp_path):
@@ -92,6 +162,7 @@ def open_django(**more):
         connections = ConnectionHandler(
             {"default": with_django.follow(live, lambda it: describe_entry(it, port, **more))}
         )
+        stack.enter_context(pytest.MonkeyPatch.context()).setattr(with_django, "connections", connections)
         stack.callback(connections["default"].close_pool)
 
         def request():

@@ -1,8 +1,11 @@
 """Calls by service name with grpcio, against a real node and real gRPC servers."""
 
 import asyncio
+import gc
 import pickle
 import socket
+import subprocess
+import sys
 import threading
 from collections import Counter
 from collections.abc import Iterator
@@ -29,6 +32,7 @@ class Provider:
 
     def __init__(self) -> None:
         self.refusal, self.seen, self.released = "", [], threading.Event()
+        self.meanwhile: Any = lambda: None
         self.server = grpc.server(ThreadPoolExecutor(4))
         handlers = {
             "unary_unary": lambda request, context: self.answer([request], context),
@@ -43,6 +47,7 @@ class Provider:
 
     def answer(self, requests: Any, context: Any) -> bytes:
         self.seen.append(dict(context.invocation_metadata()).get("user"))
+        self.meanwhile()
         if self.refusal:
             context.abort(grpc.StatusCode.UNAVAILABLE, self.refusal)
         return b"%d %s" % (self.port, b"".join(requests))
@@ -139,6 +144,27 @@ def test_only_repeatable_methods_run_twice(shop: Shop, refusal: str) -> None:
     assert len(near.seen) == 1 + 5
 
 
+def test_call_runs_once_if_its_instance_stops_and_passes_on_an_error(shop: Shop) -> None:
+    def is_unconnected() -> bool:
+        (link,) = shop.channel._channels._open.values()
+        return link.get_state() is not grpc.ChannelConnectivity.READY if shop.runner else link.is_spent
+
+    near, far = shop.add(cluster="near"), shop.add()
+    near.refusal = "failed to connect to all addresses; of another service"
+    near.meanwhile = lambda: (near.server.stop(PATIENCE_S), wait_until(is_unconnected))
+    shop.configure(prefer_cluster="near")
+    with pytest.raises(grpc.RpcError, match="of another service"):
+        shop.call()
+    assert far.seen == []
+    assert shop.call() == far.port, "a call that is not sent goes on"
+
+
+def test_port_of_grpc_spring_is_used(shop: Shop) -> None:
+    provider, http_port = shop.add(enabled=False), int(closed_address().rpartition(":")[2])
+    shop.client.naming.register("prices", "127.0.0.1", http_port, metadata={"gRPC_port": str(provider.port)})
+    assert shop.call() == provider.port
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_without_instances_the_status_is_unavailable(shop: Shop, kind: str) -> None:
     with pytest.raises(NoInstance, match="service prices") as caught:
@@ -181,3 +207,54 @@ def test_futures_and_interceptors_work(nacos_client: nacos_core.BlockingClient) 
         port = shop.add().port
         method = grpc.intercept_channel(shop.channel, Passing()).unary_unary("/shop.Prices/unary_unary")
         assert method(b"tea") == method.future(b"tea").result() == b"%d tea!" % port
+        upload = shop.channel.stream_unary("/shop.Prices/stream_unary")
+        assert upload(request_iterator=iter([b"t", b"ea"])) == b"%d tea" % port
+
+
+@pytest.mark.parametrize("shop", ["aio"], indirect=True)
+def test_asynchronous_interceptor_gets_a_call_once(shop: Shop) -> None:
+    class Login(grpc.aio.UnaryUnaryClientInterceptor):
+        async def intercept_unary_unary(self, continuation: Any, details: Any, request: Any) -> Any:
+            seen.append(request)
+            return await continuation(details._replace(metadata=grpc.aio.Metadata(("user", "bob"))), request)
+
+    seen, near, far = [], shop.add(cluster="near"), shop.add()
+    near.refusal = "busy"
+    shop.configure(prefer_cluster="near", repeatable=["unary_unary"], interceptors=[Login()])
+    assert (shop.call(), seen, near.seen, far.seen) == (far.port, ["tea"], ["bob"], ["bob"])
+    with pytest.raises(nacos_core.SettingsError, match="interceptors"):
+        shop.configure(interceptors=[Login])
+
+
+@pytest.mark.parametrize("shop", ["blocking"], indirect=True)
+def test_abandoned_channel_leaves_no_thread(shop: Shop) -> None:
+    shop.add()
+    before = set(threading.enumerate())
+    assert ServiceChannel(shop.client, "prices").unary_unary("/shop.Prices/unary_unary")(b"tea")
+    gc.collect()
+    wait_until(lambda: all(each.name.startswith("ThreadPool") for each in set(threading.enumerate()) - before))
+
+
+UNDER_GEVENT = """
+from gevent import monkey
+monkey.patch_all()
+import sys, time, grpc.experimental.gevent, nacos_core
+from nacos_core.integrations.grpc import ServiceChannel
+if sys.argv[2] == "True":
+    grpc.experimental.gevent.init_gevent()
+with nacos_core.connect(sys.argv[1], namespace=sys.argv[3]) as client:
+    channel = ServiceChannel(client, "prices", prefer_cluster="near")
+    for _ in range(2):
+        print(channel.unary_unary("/shop.Prices/unary_unary")(b"tea").decode())
+        time.sleep(0.01)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("shop", ["blocking"], indirect=True)
+@pytest.mark.parametrize("is_told", [False, True])
+def test_calls_work_under_gevent(shop: Shop, is_told: bool) -> None:
+    shop.client.naming.register("prices", "127.0.0.1", int(closed_address().rpartition(":")[2]), cluster="near")
+    port = shop.add().port
+    command = [sys.executable, "-c", UNDER_GEVENT, shop.client.server, str(is_told), shop.client.namespace]
+    assert subprocess.check_output(command, text=True, timeout=PATIENCE_S) == f"{port} tea\n" * 2

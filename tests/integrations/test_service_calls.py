@@ -1,5 +1,6 @@
 """Calls by service name with httpx, requests and aiohttp, against a real node and real HTTP servers."""
 
+import asyncio
 import os
 import shutil
 import socket
@@ -27,7 +28,8 @@ from requests.adapters import HTTPAdapter
 import nacos_core
 from nacos_core import SettingsError
 from nacos_core.client import naming
-from nacos_core.integrations import balancing, bans
+from nacos_core.integrations import aiohttp as with_aiohttp
+from nacos_core.integrations import balancing, bans, http_calls
 from nacos_core.integrations.aiohttp import ServiceMiddleware
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
@@ -116,6 +118,12 @@ class Shop:
 
     def add_dead(self, **fields: Any) -> None:
         self.client.naming.register("payments", "127.0.0.1", int(closed_address().rpartition(":")[2]), **fields)
+
+    def add_vanished(self, **fields: Any) -> None:
+        """Its port answers nothing, because its queue of connections is full."""
+        listener = self._stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=0))
+        self._stack.enter_context(socket.create_connection(listener.getsockname()))
+        self.client.naming.register("payments", *listener.getsockname(), **fields)
 
     def call(self, method: str = "GET", url: str = "http://payments/", body: Any = None, timeout: float = PATIENCE_S):
         if self.library == "requests":
@@ -222,6 +230,60 @@ def test_attempts_are_limited(shop: Shop) -> None:
     providers = [shop.add(status=503) for _ in range(4)]
     assert shop.call().status_code == 503
     assert sorted(len(each.seen) for each in providers) == [0, 1, 1, 1]
+
+
+@pytest.mark.parametrize("attempts", [1, 3])
+def test_attempts_are_limited_if_connections_break(shop: Shop, attempts: int) -> None:
+    providers = [shop.add(status="drop") for _ in range(2)]
+    shop.configure(attempts=attempts)
+    with pytest.raises(CONNECTION_ERRORS):
+        shop.call()
+    assert sum(len(each.seen) for each in providers) == attempts
+
+
+def test_vanished_instance_is_left_long_before_the_timeout(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(http_calls, "CONNECT_SECONDS", 0.1)
+    monkeypatch.setattr(with_aiohttp, "PROBE_SECONDS", 0.1)
+    shop.add_vanished(**FIRST)
+    provider = shop.add()
+    shop.configure(prefer_cluster="near")
+    assert shop.call("POST", body=b"once", timeout=3600).status_code == 200
+    assert len(provider.seen) == 1
+
+
+@pytest.mark.parametrize("shop", ["aiohttp"], indirect=True)
+def test_total_time_that_ends_while_connecting_bans_the_instance(shop: Shop) -> None:
+    async def work() -> None:
+        async with aiohttp.ClientSession(middlewares=[shop.http]) as http:
+            with pytest.raises(TimeoutError):
+                await http.get("http://payments/", timeout=aiohttp.ClientTimeout(0.5))
+            (await http.get("http://payments/")).close()
+
+    shop.add_vanished(**FIRST)
+    provider = shop.add()
+    shop.configure(prefer_cluster="near", attempts=1)
+    shop.client.naming.select_one("payments")
+    asyncio.run(work())
+    assert len(provider.seen) == 1
+
+
+@pytest.mark.parametrize("shop", ["aiohttp"], indirect=True)
+def test_request_that_waits_in_the_caller_stays_with_its_instance(shop: Shop) -> None:
+    async def hold_back(request: Any, handler: Any) -> Any:
+        """As a full pool does."""
+        while not shop.http._probes:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        await asyncio.wait([probe for _, probe in shop.http._probes.values()])
+        return await handler(request)
+
+    async def work() -> None:
+        async with aiohttp.ClientSession(middlewares=[shop.http, hold_back]) as http:
+            (await http.get("http://payments/")).close()
+
+    near, far = shop.add(**FIRST), shop.add()
+    shop.configure(prefer_cluster="near")
+    asyncio.run(work())
+    assert (len(near.seen), far.seen) == (1, [])
 
 
 def test_only_instance_is_retried_after_broken_connection(shop: Shop) -> None:

@@ -5,22 +5,26 @@ connects before it sends, because a status does not tell whether a call has reac
 """
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
+import threading
+import weakref
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Self
 
 import grpc
 
-from nacos_core.client import Client
+from nacos_core.client import Client, threads
 from nacos_core.client.blocking import BlockingClient
+from nacos_core.client.choice import Address
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import SettingsError
 from nacos_core.integrations.balancing import Call
 from nacos_core.integrations.grpc_channels import Attempt, Channels, Deadline
 from nacos_core.integrations.grpc_channels import NoInstance as NoInstance
-from nacos_core.system.clock import unfrozen_wall_clock
+from nacos_core.integrations.grpc_links import ProbedLink, WatchedLink
 
 _READY: Final = grpc.ChannelConnectivity.READY
 _SETTLED: Final = (_READY, grpc.ChannelConnectivity.TRANSIENT_FAILURE, grpc.ChannelConnectivity.SHUTDOWN)
-_STATES: Final = {each.value[0]: each for each in grpc.ChannelConnectivity}
+_CLOSE_SECONDS: Final = 1.0
 
 
 class _Method(NamedTuple):
@@ -54,6 +58,15 @@ class _Methods:
     stream_unary, stream_stream = _declare("stream_unary"), _declare("stream_stream")
 
 
+class _BlockingChannels(Channels):
+    def _open_link(self, address: Address, is_secure: bool) -> WatchedLink | ProbedLink:
+        channel = self._open_channel(grpc, address, is_secure)
+        return ProbedLink(channel, address) if threads._is_patched() else WatchedLink(channel)
+
+    def _is_spent(self, link: WatchedLink | ProbedLink) -> bool:
+        return link.is_spent
+
+
 class ServiceChannel(_Methods, grpc.Channel):
     """A channel for the stubs of grpcio that sends each call to an instance of a service.
 
@@ -79,7 +92,7 @@ class ServiceChannel(_Methods, grpc.Channel):
         options: Sequence[tuple[str, Any]] = (),
     ) -> None:
         choice = {"group": group, "prefer_cluster": prefer_cluster, "metadata": metadata, "attempts": attempts}
-        self._channels = Channels(grpc, _close_idle, client, service, repeatable, credentials, options, **choice)
+        self._channels = _BlockingChannels(client, service, repeatable, credentials, options, **choice)
 
     def subscribe(self, callback: Any, try_to_connect: bool = False) -> None:
         """Report ``READY``, because each call connects by itself."""
@@ -90,8 +103,13 @@ class ServiceChannel(_Methods, grpc.Channel):
 
     def close(self) -> None:
         """Close the connections to instances. The Nacos client stays open."""
-        for each in self._channels.take_all():
-            each.close()
+        # Each waits for its subscription: 200 ms by the wall clock, which a test may have set far ahead.
+        closing = [threading.Thread(target=each.channel.close, daemon=True) for each in self._channels.take_all()]
+        deadline = Deadline(_CLOSE_SECONDS)
+        for each in closing:
+            each.start()
+        for each in closing:
+            each.join(deadline.rest_seconds)
 
     def __enter__(self) -> Self:
         return self
@@ -100,7 +118,7 @@ class ServiceChannel(_Methods, grpc.Channel):
         self.close()
 
     def _create(self, method: _Method) -> _Callable:
-        return _Callable(self._channels, method)
+        return (_Callable if method.kind.startswith("unary") else _UploadCallable)(self._channels, method)
 
 
 class _Callable:
@@ -112,22 +130,24 @@ class _Callable:
     def __call__(self, request: Any, timeout: float | None = None, *more: Any, **named: Any) -> Any:
         if self._method.kind.endswith("_stream"):
             return self._begin("__call__", request, Deadline(timeout), *more, **named)
-        return self.with_call(request, timeout, *more, **named)[0]
+        return self._finish("__call__", request, Deadline(timeout), *more, **named)
 
     def future(self, request: Any, timeout: float | None = None, *more: Any, **named: Any) -> Any:
         return self._begin("future", request, Deadline(timeout), *more, **named)
 
     def with_call(self, request: Any, timeout: float | None = None, *more: Any, **named: Any) -> Any:
-        deadline = Deadline(timeout)
+        return self._finish("with_call", request, Deadline(timeout), *more, **named)
+
+    def _finish(self, form: str, request: Any, deadline: Deadline, *more: Any, **named: Any) -> Any:
         call = self._channels.prepare(self._method.name, can_resend=self._method.kind == "unary_unary")
         call.find()
         while True:
             attempt = self._connect(call, deadline)
             try:
-                result = self._method.on(attempt.channel).with_call(request, deadline.rest_seconds, *more, **named)
+                send = getattr(self._method.on(attempt.link.channel), form)
+                result = send(request, deadline.rest_seconds, *more, **named)
             except grpc.RpcError as error:
-                is_unsure = self._method.kind != "unary_unary" or _read_state(attempt.channel) is _READY
-                if not attempt.retry_after(error.code(), None if is_unsure else error.details()):
+                if not attempt.retry_after(error.code()):
                     raise
             else:
                 attempt.retry_after(grpc.StatusCode.OK)
@@ -140,38 +160,75 @@ class _Callable:
         call.find()
         attempt = self._connect(call, deadline)
         try:
-            running = getattr(self._method.on(attempt.channel), form)(request, deadline.rest_seconds, *more, **named)
+            send = getattr(self._method.on(attempt.link.channel), form)
+            running = send(request, deadline.rest_seconds, *more, **named)
         except BaseException:
             attempt.end()
             raise
-        state = running._state  # a reference to the call would keep an abandoned stream from being cancelled
-        if not running.add_callback(lambda: attempt.retry_after(state.code)):
-            attempt.retry_after(running.code())
+        if not hasattr(running, "add_callback"):  # a tracer may return only the responses
+            running = _relay(running, attempt)
+            weakref.finalize(running, attempt.end)
+            return running
+        find = weakref.ref(running)  # a reference to the call would keep an abandoned stream from being cancelled
+
+        def note_end() -> None:
+            attempt.retry_after(grpc.StatusCode.CANCELLED if (ended := find()) is None else ended.code())
+
+        if not running.add_callback(note_end):
+            note_end()
         return running
 
     def _connect(self, call: Call, deadline: Deadline) -> Attempt:
         while True:
-            attempt, connecting = self._channels.borrow(call), Deadline(deadline.connect_seconds)
-            while (state := _read_state(attempt.channel, connects=True)) not in _SETTLED:
-                if not (rest_seconds := connecting.rest_seconds):
-                    break
-                end = unfrozen_wall_clock()() / 1000 + rest_seconds
-                attempt.channel._channel.watch_connectivity_state(state.value[0], end)
-            if state is _READY or not attempt.retry_unconnected():
+            attempt = self._channels.borrow(call)
+            if attempt.link.connect(deadline.connect_seconds) or not attempt.retry_unconnected():
                 return attempt
 
 
-def _read_state(channel: Any, *, connects: bool = False) -> grpc.ChannelConnectivity:
-    """Return the state of a blocking channel. The public way has a thread for each channel, and lags by 200 ms."""
-    return _STATES[channel._channel.check_connectivity_state(connects)]
+class _UploadCallable(_Callable):
+    """A method that takes a stream of requests. Callers may name that argument."""
+
+    def __call__(self, request_iterator: Any, *more: Any, **named: Any) -> Any:  # type: ignore[override]
+        return super().__call__(request_iterator, *more, **named)
+
+    def future(self, request_iterator: Any, *more: Any, **named: Any) -> Any:  # type: ignore[override]
+        return super().future(request_iterator, *more, **named)
+
+    def with_call(self, request_iterator: Any, *more: Any, **named: Any) -> Any:  # type: ignore[override]
+        return super().with_call(request_iterator, *more, **named)
 
 
-def _close_idle(channel: Any) -> None:
-    """Let gRPC close a channel with its last reference. ``close`` would wait for the callback that may run here."""
+def _relay(responses: Iterator[Any], attempt: Attempt) -> Iterator[Any]:
+    try:
+        yield from responses
+    except grpc.RpcError as error:
+        attempt.retry_after(error.code())
+        raise
+    attempt.retry_after(grpc.StatusCode.OK)
+
+
+class _AsyncChannels(Channels):
+    def __init__(self, *arguments: Any, **choice: Any) -> None:
+        super().__init__(*arguments, **choice)
+        self.tasks: set[asyncio.Task[Any]] = set()
+
+    def run(self, work: Any) -> None:
+        self.tasks.add(task := asyncio.create_task(work))
+        task.add_done_callback(self.tasks.discard)
+
+    def _open_link(self, address: Address, is_secure: bool) -> Any:
+        return self._open_channel(grpc.aio, address, is_secure)
+
+    def _close(self, link: grpc.aio.Channel) -> None:
+        self.run(link.close())
 
 
 class AsyncServiceChannel(_Methods, grpc.aio.Channel):
-    """The same for ``grpc.aio``, in the event loop of its first call. The client may be blocking or asynchronous."""
+    """The same for ``grpc.aio``, in the event loop of its first call. The client may be blocking or asynchronous.
+
+    Args:
+        interceptors: as for a channel of ``grpc.aio``. They get each call once, whatever the number of its attempts.
+    """
 
     def __init__(
         self,
@@ -185,12 +242,14 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
         repeatable: Collection[str] = (),
         credentials: grpc.ChannelCredentials | None = None,
         options: Sequence[tuple[str, Any]] = (),
+        interceptors: Sequence[grpc.aio.ClientInterceptor] | None = None,
     ) -> None:
         choice = {"group": group, "prefer_cluster": prefer_cluster, "metadata": metadata, "attempts": attempts}
-        self._channels = Channels(
-            grpc.aio, lambda each: self._run(each.close()), client, service, repeatable, credentials, options, **choice
-        )
-        self._tasks: set[asyncio.Task[Any]] = set()
+        self._channels = _AsyncChannels(client, service, repeatable, credentials, options, **choice)
+        self._interceptors = list(interceptors or ())
+        for each in self._interceptors:
+            if not isinstance(each, grpc.aio.ClientInterceptor):
+                raise SettingsError(f"interceptors must be those of grpc.aio, got {type(each).__name__}")
         self._methods: dict[_Method, Any] = {}
         self._fronts: list[Any] = []
 
@@ -209,7 +268,7 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
     async def close(self, grace: float | None = None) -> None:
         """Close the connections to instances. The Nacos client stays open."""
         await asyncio.gather(*(each.close(grace) for each in self._channels.take_all()))
-        await asyncio.gather(*(each.close() for each in self._fronts), *self._tasks)
+        await asyncio.gather(*(each.close() for each in self._fronts), *self._channels.tasks)
 
     async def __aenter__(self) -> Self:
         return self
@@ -229,37 +288,36 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
 
             base = getattr(grpc.aio, f"{method.kind.title().replace('_', '')}ClientInterceptor")
             interceptor = type("Interceptor", (base,), {f"intercept_{method.kind}": intercept})()
-            self._fronts.append(grpc.aio.insecure_channel("unused.invalid", interceptors=[interceptor]))
+            interceptors = [*self._interceptors, interceptor]
+            self._fronts.append(grpc.aio.insecure_channel("unused.invalid", interceptors=interceptors))
             self._methods[method] = method.on(self._fronts[-1])
         return self._methods[method]
 
     async def _send(self, method: _Method, details: Any, request: Any) -> Any:
         deadline, is_unary = Deadline(details.timeout), method.kind == "unary_unary"
+        if isinstance(name := details.method, bytes):  # an interceptor may have changed it
+            name = name.decode()
+        method = method._replace(name=name)
         named = {name: getattr(details, name) for name in ("metadata", "credentials", "wait_for_ready")}
         call = self._channels.prepare(method.name, can_resend=is_unary)
         await call.find_async()
         while True:
             attempt, running = self._channels.borrow(call), None
             try:
-                if not await _connect(attempt.channel, deadline) and attempt.retry_unconnected():
+                if not await _connect(attempt.link, deadline) and attempt.retry_unconnected():
                     continue
-                running = method.on(attempt.channel)(request, timeout=deadline.rest_seconds, **named)
+                running = method.on(attempt.link)(request, timeout=deadline.rest_seconds, **named)
                 if not is_unary:
-                    self._run(_follow(running, attempt))
+                    self._channels.run(_follow(running, attempt))
                     return running
-                code, text = await running.code(), await running.details()
+                code = await running.code()
             except BaseException:
                 if running is not None:
                     running.cancel()
                 attempt.end()
                 raise
-            is_unsent = code is grpc.StatusCode.UNAVAILABLE and attempt.channel.get_state() is not _READY
-            if not attempt.retry_after(code, text if is_unsent else None):
+            if not attempt.retry_after(code):
                 return running
-
-    def _run(self, work: Any) -> None:
-        self._tasks.add(task := asyncio.create_task(work))
-        task.add_done_callback(self._tasks.discard)
 
 
 async def _connect(channel: Any, deadline: Deadline) -> bool:

@@ -1,7 +1,9 @@
 """What the blocking and the asynchronous channel to a service share: a channel for each instance, and the retries."""
 
+import re
+from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
 import grpc
@@ -20,10 +22,11 @@ CONNECT_SECONDS: Final = 3.0
 _OPTIONS: Final = {"grpc.enable_http_proxy": 0, "grpc.max_reconnect_backoff_ms": 1000}
 """By default, gRPC would try an instance that has restarted only after up to two minutes."""
 _FAILURES: Final = {grpc.StatusCode.UNAVAILABLE: Failure.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED: Failure.SLOW}
-_NOT_CONNECTED: Final = "failed to connect to all addresses"
+_PORT_KEYS: Final = ("gRPC_port", "gRPC.port")
+"""grpc-spring registers the HTTP port of an application, and puts that of gRPC into the metadata."""
 
-type Place = tuple[Address, bool]
-"""An instance, and whether it is called with TLS."""
+type Place = tuple[Address, int, bool]
+"""An instance, its port for gRPC, and whether it is called with TLS."""
 
 
 class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError):
@@ -40,15 +43,13 @@ class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError):
         return type(self), self.args
 
 
-class Channels(Balancer):
+class Channels(Balancer, ABC):
     """The channels to the instances of one service. That of a departed instance closes after its last call."""
 
     _error_type = NoInstance
 
     def __init__(
         self,
-        library: Any,
-        close: Callable[[Any], object],
         client: BlockingClient | Client,
         service: str,
         repeatable: Collection[str],
@@ -58,7 +59,7 @@ class Channels(Balancer):
     ) -> None:
         super().__init__(client, **choice)
         self._service = self._name(service)
-        self._library, self._close, self._credentials = library, close, credentials
+        self._credentials = credentials
         self._repeatable = frozenset([repeatable] if isinstance(repeatable, str) else repeatable)
         self._options: Mapping[str, Any] = _OPTIONS | dict(options)
         self._open: dict[Place, Any] = {}
@@ -74,20 +75,23 @@ class Channels(Balancer):
 
     def borrow(self, call: Call) -> Attempt:
         """Return an attempt at the chosen instance. Its channel stays open until the attempt ends."""
-        is_secure = self._credentials is not None or call.instance.metadata.get(SECURE_KEY, "").lower() == "true"
-        place = call.address, is_secure
+        metadata = call.instance.metadata
+        is_secure = self._credentials is not None or metadata.get(SECURE_KEY, "").lower() == "true"
+        ports = (int(text) for key in _PORT_KEYS if re.fullmatch("[0-9]{1,5}", text := metadata.get(key, "")))
+        port = next((each for each in ports if 0 < each < 65536), call.address[1])
+        place = call.address, port, is_secure
         with self._lock:
             if self._is_closed:
                 raise SettingsError(f"the channel to service {self._service.name} is closed")
-            if place not in self._open:
-                self._open[place] = self._open_channel(*place)
+            if place not in self._open or self._is_spent(self._open[place]):
+                self._open[place] = self._open_link((call.address[0], port), is_secure)
             self._busy[place] += 1
-            channel, unused = self._open[place], []
+            link, unused = self._open[place], []
             if call._pool is not self._pool:
                 self._pool, unused = call._pool, self._take_unused(list(self._open), call._pool.addresses)
         for each in unused:
             self._close(each)
-        return Attempt(self, call, place, channel)
+        return Attempt(self, call, place, link)
 
     def give_back(self, place: Place) -> None:
         """End an attempt."""
@@ -109,11 +113,21 @@ class Channels(Balancer):
             del self._busy[each]
         return [self._open.pop(each) for each in unused]
 
-    def _open_channel(self, address: Address, is_secure: bool) -> Any:
+    @abstractmethod
+    def _open_link(self, address: Address, is_secure: bool) -> Any:
+        """Return the object through which attempts reach an instance."""
+
+    def _is_spent(self, link: Any) -> bool:
+        return False
+
+    def _close(self, link: Any) -> None:
+        """Close the link of a departed instance. gRPC closes a blocking channel with its last reference."""
+
+    def _open_channel(self, library: Any, address: Address, is_secure: bool) -> Any:
         target, options = f"dns:///{join_address(*address)}", list(self._options.items())
         if is_secure:
-            return self._library.secure_channel(target, self._credentials or grpc.ssl_channel_credentials(), options)
-        return self._library.insecure_channel(target, options)
+            return library.secure_channel(target, self._credentials or grpc.ssl_channel_credentials(), options=options)
+        return library.insecure_channel(target, options=options)
 
     def _forget(self) -> None:
         self._open, self._busy = {}, Counter()
@@ -122,8 +136,8 @@ class Channels(Balancer):
 class Attempt:
     """One attempt of a call, on the channel of an instance."""
 
-    def __init__(self, channels: Channels, call: Call, place: Place, channel: Any) -> None:
-        self._channels, self._call, self._place, self.channel = channels, call, place, channel
+    def __init__(self, channels: Channels, call: Call, place: Place, link: Any) -> None:
+        self._channels, self._call, self._place, self.link = channels, call, place, link
         self._is_last = self._has_ended = False
 
     def retry_unconnected(self) -> bool:
@@ -133,20 +147,16 @@ class Attempt:
             self.end()
         return not self._is_last
 
-    def retry_after(self, code: grpc.StatusCode, unconnected_details: str | None = None) -> bool:
+    def retry_after(self, code: grpc.StatusCode) -> bool:
         """Note the status. Return whether to send the call again.
 
-        Args:
-            unconnected_details: the text of the status, if the channel has lost its connection. Otherwise the instance
-                may only have passed on the error of another service, after it has done a part of its work.
+        No status shows that a call was not sent: an instance may pass on the error of another service.
         """
         self.end()
         if (failure := _FAILURES.get(code)) is None:
             if code is not grpc.StatusCode.CANCELLED:
                 self._call.succeed()
             return False
-        if failure is Failure.UNAVAILABLE and (unconnected_details or "").startswith(_NOT_CONNECTED):
-            failure = Failure.NOT_SENT
         return not self._is_last and self._call.retry_after(failure)
 
     def end(self) -> None:

@@ -11,7 +11,8 @@ from nacos_core.integrations.balancing import Balancer, Call, Failure, NoInstanc
 from nacos_core.integrations.bans import remember
 from nacos_core.integrations.targets import Target, is_ip, list_targets
 
-_IDEMPOTENT: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"})
+CONNECT_SECONDS: Final = 3.0
+IDEMPOTENT: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"})
 _UNAVAILABLE: Final = frozenset({502, 503, 504})
 _ROUTE_CHARACTERS_MAX: Final = 200
 _ID: Final = re.compile(r"/(?!v\d+/)[^/\d]*\d[^/]*")
@@ -69,7 +70,7 @@ class HttpBalancer(Balancer):
             )
         if port is not None:
             raise SettingsError(f"a service has no port, got {host}:{port}: remove it, or {self.bypass}")
-        is_repeatable = can_resend and method.upper() in _IDEMPOTENT
+        is_repeatable = can_resend and method.upper() in IDEMPOTENT
         route = f"{method} {_ID.sub('/*', path[:_ROUTE_CHARACTERS_MAX])}"
         return HttpCall(self, service or ServiceName(self._group, host), route, is_repeatable, scheme, host)
 
@@ -90,6 +91,17 @@ class HttpCall(Call):
         """The ways to reach the chosen instance."""
         if service not in balancer._services.values():
             self._hint = "; if its name has capitals, list it in services=[...]"
+
+    @property
+    def is_last_attempt(self) -> bool:
+        """Return whether no other instance would get the call after a failure."""
+        return len(self._tried) + 1 >= min(self._balancer._attempts, len(self._pool.having(self._metadata)))
+
+    def limit_connect(self, seconds: float | None) -> float | None:
+        """Return the time for the next connection, given the caller's. Only the last attempt waits for all of that."""
+        if self.is_last_attempt:
+            return seconds
+        return CONNECT_SECONDS if seconds is None else min(seconds, CONNECT_SECONDS)
 
     def refuse_address(self) -> NoInstance:
         """Return the error for an instance to which no connection can be made."""

@@ -266,6 +266,8 @@ def _direct(request: Request, call: HttpCall) -> Any:
     except library.InvalidURL as error:
         raise call.refuse_address() from error
     extensions = {"sni_hostname": target.name, **request.extensions}
+    timeouts = extensions.get("timeout", {})
+    extensions["timeout"] = {**timeouts, "connect": call.limit_connect(timeouts.get("connect"))}
     copy = library.Request(request.method, url, headers=request.headers, stream=request.stream, extensions=extensions)
     if target.is_addressed and copy.headers.get("Host") == request.url.netloc.decode():
         copy.headers["Host"] = url.netloc.decode()

@@ -99,7 +99,8 @@ class ServiceAdapter(HTTPAdapter):
             return super().send(request, stream, timeout, verify, cert, proxies)
         while True:
             try:
-                response = super().send(_ForInstance(request, call), stream, timeout, verify, cert, proxies={})
+                limited = _limit_connect(timeout, call)
+                response = super().send(_ForInstance(request, call), stream, limited, verify, cert, proxies={})
             except (requests.ConnectionError, requests.Timeout) as error:
                 if not _retry_after(error, call):
                     call.explain(error)
@@ -129,6 +130,16 @@ class ServiceAdapter(HTTPAdapter):
         if call := self._balancer.start_call(url.scheme, host, port, method, url.path, can_resend=can_resend):
             call.find()
         return call
+
+
+def _limit_connect(timeout: Any, call: HttpCall) -> Any:
+    match timeout:
+        case None | int() | float():
+            return call.limit_connect(timeout), timeout
+        case (None | int() | float() as connect, read):
+            return call.limit_connect(connect), read
+        case _:
+            return timeout  # an object of urllib3, or invalid
 
 
 def _retry_after(error: requests.RequestException, call: HttpCall) -> bool:

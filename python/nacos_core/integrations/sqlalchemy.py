@@ -8,11 +8,14 @@ from sqlalchemy.exc import DisconnectionError
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from nacos_core.client.live import LiveSettings
+from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncEngine
 
 _URL: Final = "nacos_core.url"
+_PARTS: Final = {"host": "host", "port": "port", "user": "username", "password": "password", "dbname": "database"}
+"""Options that stand for a part of a URL, and would override it."""
 
 
 def follow[Value, AnyEngine: Engine | AsyncEngine](
@@ -20,24 +23,50 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
 ) -> AnyEngine:
     """Let an engine connect to the URL that the settings give at that moment, and return it.
 
-    A pooled connection to an earlier URL is replaced before its next use. The engine keeps its driver and its options.
+    A pooled connection to an earlier URL is replaced before its next use. The engine keeps its driver, its
+    ``connect_args``, and the options of its own URL unless the settings override them. Your listeners of
+    ``do_connect`` run afterwards, with the resulting arguments.
 
     Args:
         describe: returns the URL for a value of the settings.
     """
     target = engine if isinstance(engine, Engine) else engine.sync_engine
-    first = target.dialect.create_connect_args(target.url)[1]
+    own_url = target.url
+    first = target.dialect.create_connect_args(own_url)[1]
+
+    def complete(described: str | URL) -> URL:
+        url = make_url(described)
+        kept = {name: each for name, each in own_url.query.items() if not getattr(url, _PARTS.get(name, ""), None)}
+        return url.set(drivername=own_url.drivername, query={**kept, **url.query})
+
+    earlier = [each for each in target.dialect.dispatch.do_connect if event.contains(target, "do_connect", each)]
 
     @event.listens_for(target, "do_connect")
-    def connect(dialect: Dialect, entry: ConnectionPoolEntry, _: object, given: dict[str, Any]) -> object:
-        entry.info[_URL] = url = describe(settings.value)
-        arguments, named = dialect.create_connect_args(make_url(url))
-        own = {name: each for name, each in given.items() if name not in first or first[name] != each}
-        return dialect.connect(*arguments, **{**named, **own})
+    def direct(
+        dialect: Dialect, entry: ConnectionPoolEntry | None, arguments: list[Any], named: dict[str, Any]
+    ) -> None:
+        described = describe(settings.value)
+        if entry is not None:
+            entry.info[_URL] = described
+        target.url = url = complete(described)
+        own = {name: each for name, each in named.items() if name not in first or first[name] != each}
+        arguments[:], from_url = dialect.create_connect_args(url)
+        named.clear()
+        named.update(from_url, **own)
+
+    for each in earlier:  # this event ignores ``insert=True``
+        event.remove(target, "do_connect", each)
+        event.listen(target, "do_connect", each)
+
+    @event.listens_for(target, "connect")
+    def refuse_bypass(_connection: object, entry: ConnectionPoolEntry) -> None:
+        if _URL not in entry.info:
+            raise SettingsError("this engine cannot follow the settings: it connects through its own creator or pool")
 
     @event.listens_for(target, "checkout")
     def replace_outdated(_connection: object, entry: ConnectionPoolEntry, _proxy: object) -> None:
         if entry.info.get(_URL) != describe(settings.value):
             raise DisconnectionError("the settings have another URL")
 
+    target.url = complete(describe(settings.value))
     return engine

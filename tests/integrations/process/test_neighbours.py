@@ -1,0 +1,56 @@
+"""The integrations beside the real tracers, and beside packages that read Django's `DATABASES`."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from support import patience
+from support.node_process import clean_environment
+from support.postgres import needs_postgres, open_postgres
+
+SUPPORT = Path(patience.__file__).parent
+
+
+def run_program(name, *arguments):
+    command = [sys.executable, "-m", f"support.{name}", *map(str, arguments)]
+    environment = clean_environment()
+    done = subprocess.run(command, cwd=SUPPORT.parent, env=environment, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    return json.loads(done.stdout)
+
+
+@pytest.mark.parametrize("tracer", ["OpenTelemetry", "Sentry"])
+def test_each_integration_works_and_is_traced(node, tmp_path, tracer):
+    results = run_program("traced_shop", tracer, node.url, tmp_path)
+    uploads = [case for case in results if " stream_" in case] if tracer == "Sentry" else []
+    assert {results.pop(case)["answer"] for case in uploads} <= {"none"}, "Sentry traces no stream of requests"
+    assert len(results) + len(uploads) == 17
+    for case, result in results.items():
+        expected = f"{tmp_path}/second" if case in ("django", "sqlalchemy") else result["trace"]
+        assert (expected in result["answer"], result["spans"] > 0) == (True, True), (case, result)
+
+
+def test_django_packages_know_sqlite(node, tmp_path):
+    entries = [json.dumps({"ENGINE": "django.db.backends.sqlite3", "NAME": f"{tmp_path}/{each}"}) for each in "ab"]
+    result = run_program("django_neighbours", node.url, tmp_path, *entries)
+    assert result == {"queries": 1, "connector": "SqliteBackupConnector", "has_table": True}
+    assert not (tmp_path / "a").exists()
+
+
+@pytest.mark.external
+@needs_postgres
+def test_django_packages_know_postgres_and_its_new_login(node, tmp_path):
+    with open_postgres() as postgres:
+        postgres.run("CREATE ROLE owner LOGIN SUPERUSER PASSWORD 'new'")
+        entry = {
+            "ENGINE": "django.db.backends.postgresql",
+            "NAME": "postgres",
+            "HOST": "127.0.0.1",
+            "PORT": postgres.port,
+        }
+        entries = [json.dumps(entry | {"USER": "owner", "PASSWORD": each}) for each in ("old", "new")]
+        result = run_program("django_neighbours", node.url, tmp_path, *entries)
+    assert result == {"queries": 1, "connector": "PgDumpBinaryConnector", "has_table": True}
