@@ -13,6 +13,8 @@ import trio.testing
 
 from nacos_core import _core
 from nacos_core.errors import NotReady
+from nacos_core.features.naming.changes import InstanceName, SetHealth, write_change
+from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
 from nacos_core.features.naming.health import CheckResult
 from nacos_core.features.naming.reach import choose_reach
 from nacos_core.features.naming.switches import ClusterSwitches, Switches
@@ -86,6 +88,10 @@ class World:
         self.has_leader = True
         self.proposals = 0
         self.processed = 0
+        self.index = 0
+        self.restart(networks)
+
+    def restart(self, networks: str) -> None:
         self.checks = HealthChecks(
             hub=self.hub,
             reach=choose_reach(networks, ["0.0.0.0"], has_proxies=False),
@@ -104,7 +110,8 @@ class World:
         if not self.has_leader:
             complete(NotReady("there is no leader"))
             return
-        (raw,) = self.machine.apply([(1, 1, msgspec.Raw(commands.encode(command)))])
+        self.index += 1
+        (raw,) = self.machine.apply([(self.index, 1, msgspec.Raw(commands.encode(command)))])
         complete(read_outcome(raw))
 
     def process_events(self) -> None:
@@ -411,6 +418,51 @@ def test_checks_can_be_switched_off(switches: Switches) -> None:
             await trio.sleep(30)
             assert world.health() == {1: True}
             assert bool(world.hosts.dialled) == switches.health_check_enabled
+
+    run(main)
+
+
+def turn_off(world: World, way: str) -> None:
+    if way == "cluster":
+        world.set_checker({"type": "NONE"})
+    else:
+        world.machine[ClusterSwitches].current = Switches(**{way: False})
+
+
+@pytest.mark.parametrize("way", ["cluster", "health_check_enabled", "auto_change_health_check_enabled"])
+def test_result_ends_with_its_check(way: str) -> None:
+    async def main() -> None:
+        world = World()
+        world.register(1)
+        world.hosts.answers = {1: ConnectionRefusedError, 2: ConnectionRefusedError}
+        world.propose(RegisterPersistent(*SERVICE, b'{"ip":"10.0.0.1","port":2,"healthy":false}'), lambda _: None)
+        async with world.running():
+            await trio.sleep(30)
+            assert world.health() == {1: False, 2: False}
+            turn_off(world, way)
+            await trio.sleep(10)
+            assert world.health() == {1: True, 2: False}, "the second one has registered as unhealthy"
+            change = write_change(SetHealth(InstanceName("10.0.0.1", 1, "DEFAULT"), False, "ann"))
+            world.propose(ChangeMetadata(*SERVICE, change), lambda _: None)
+            await trio.sleep(10)
+            assert world.health() == {1: False, 2: False}
+
+    run(main)
+
+
+@pytest.mark.parametrize("networks", ["192.168.0.0/16", "none"])
+def test_result_ends_when_the_node_may_no_longer_check(networks: str) -> None:
+    async def main() -> None:
+        world = World()
+        world.register(1)
+        world.hosts.answers[1] = ConnectionRefusedError
+        async with world.running():
+            await trio.sleep(30)
+        assert world.health() == {1: False}
+        world.restart(networks)
+        async with world.running():
+            await trio.sleep(10)
+        assert world.health() == {1: True}
 
     run(main)
 

@@ -47,6 +47,8 @@ class Target(msgspec.Struct, frozen=True, rename="camel"):
     healthy: bool
     check_port: int
     health_checker: HealthChecker
+    has_failed_check: bool | None = False
+    """Whether a check has made it unhealthy; None if the history no longer tells."""
 
     @property
     def key(self) -> Key:
@@ -76,6 +78,13 @@ class Watched:
     """Number of equal results in a row, including the last one."""
     address: Address | NotAllowed | None = None
     """Where its checks may connect, once that is known."""
+
+    @property
+    def has_failed_check(self) -> bool:
+        """Whether it is unhealthy because of a check, and not by its registration or by an operator."""
+        if self.target.has_failed_check is not None:
+            return self.target.has_failed_check and not self.target.healthy
+        return not self.is_passing and self.equal_results_count > 0
 
 
 _read_targets = msgspec.json.Decoder(list[Target]).decode
@@ -150,6 +159,11 @@ class HealthSchedule:
         if watched.target.healthy == passes or watched.equal_results_count < switches.check_times:
             return None
         return passes
+
+    def forget_results(self, watched: Watched) -> None:
+        """Make an instance healthy whose check has ended. A later check begins to count anew."""
+        watched.is_passing, watched.equal_results_count = True, 0
+        self.set_health(watched, True)
 
     def set_health(self, watched: Watched, healthy: bool) -> None:
         """Store the new health of an instance."""

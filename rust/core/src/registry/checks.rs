@@ -1,6 +1,7 @@
 //! The persistent instances whose health this node checks (protocol/semantics.md section 3, "Health checks").
 
 use super::Registry;
+use super::history::Place;
 use super::model::Publisher;
 use super::service_metadata::{ClusterRecord, HealthChecker};
 use serde::Serialize;
@@ -16,6 +17,8 @@ pub struct CheckedInstance<'a> {
     port: u16,
     cluster_name: &'a str,
     healthy: bool,
+    /// Whether a check has made it unhealthy; `None` if the history no longer tells.
+    has_failed_check: Option<bool>,
     /// The port of the instance, or the port that its cluster defines.
     check_port: u16,
     health_checker: HealthChecker,
@@ -29,8 +32,10 @@ impl CheckedInstance<'_> {
 }
 
 impl Registry {
-    /// Scan up to `scan_count` publishers, starting at position `from`. Return the instances that this node checks and
-    /// the next position, or `None` at the end. A node that is cut off checks none: its own network may be the cause
+    /// Scan up to `scan_count` publishers, starting at position `from`. Return the instances that this node checks, those
+    /// that may still have the result of a former check, and the next position, or `None` at the end.
+    ///
+    /// A node that is cut off checks none: its own network may be the cause
     /// of a failure. Neither does a standby site, whose results could contradict those of the primary.
     pub fn checked_instances(&self, from: usize, scan_count: usize) -> (Vec<CheckedInstance<'_>>, Option<usize>) {
         if self.is_behind() || self.sites.is_standby {
@@ -61,7 +66,10 @@ impl Registry {
                     .cloned()
                     .unwrap_or_default();
                 let ClusterRecord { health_checker, healthy_check_port, use_instance_port_for_check, .. } = record;
-                if health_checker == HealthChecker::None {
+                let track = || self.history.events.track(&service.key, &Place::of(instance));
+                let has_failed_check =
+                    if instance.healthy { Some(false) } else { track().and_then(|it| it.has_failed_check) };
+                if health_checker == HealthChecker::None && has_failed_check == Some(false) {
                     continue;
                 }
                 found.push(CheckedInstance {
@@ -72,6 +80,7 @@ impl Registry {
                     port: instance.port,
                     cluster_name: cluster,
                     healthy: instance.healthy,
+                    has_failed_check,
                     check_port: if use_instance_port_for_check { instance.port } else { healthy_check_port },
                     health_checker,
                 });

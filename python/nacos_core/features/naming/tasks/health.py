@@ -52,6 +52,8 @@ HEALTH_CONNECT_SECONDS: Final = 0.5
 HEALTH_ANSWER_SECONDS: Final = 0.5
 HEALTH_MYSQL_COUNT_MAX: Final = 8
 """MySQL checks that run in parallel. Each needs a worker thread."""
+_CHECK_ENDED: Final = "check turned off"
+"""Stands in the history of instances in place of the operator's name."""
 
 
 _logger = logging.getLogger(__name__)
@@ -118,15 +120,19 @@ class HealthChecks:
 
     def _start_due(self, checks: Starter) -> None:
         """Start the checks that are due, as far as there is room."""
-        now, is_enabled = trio.current_time(), self._switches().health_check_enabled
+        now, switches = trio.current_time(), self._switches()
         probed: list[tuple[Watched, Address]] = []
         for watched in self._schedule.take_due(now, HEALTH_CHECKS_COUNT_MAX - self._running_count):
             target = watched.target
             watched.address = watched.address or self._reach.find(target.ip)
             address = self._find_missing_library(target) or watched.address
-            if isinstance(address, NotAllowed):
+            is_wanted = bool(self._reach) and target.health_checker.type != "NONE"
+            if isinstance(address, NotAllowed) and is_wanted:
                 self._log_once(watched, address.reason)
-            if isinstance(address, NotAllowed) or not is_enabled:
+            is_checked = is_wanted and switches.health_check_enabled and not isinstance(address, NotAllowed)
+            if watched.has_failed_check and not (is_checked and switches.auto_change_health_check_enabled):
+                self._end_result(watched)
+            if isinstance(address, NotAllowed) or not is_checked:
                 self._schedule.reschedule(watched, now)
                 continue
             self._running_count += 1
@@ -143,7 +149,8 @@ class HealthChecks:
             place: int | None = 0
             while place is not None:
                 targets, place = self._hub.naming.checked_instances(place, HEALTH_LOOK_COUNT)
-                self._schedule.update(read_targets(targets), trio.current_time())
+                found = (each for each in read_targets(targets) if self._reach or each.has_failed_check)
+                self._schedule.update(found, trio.current_time())
                 self._updated.set()
                 await trio.lowlevel.checkpoint()
             self._schedule.finish_scan()
@@ -189,12 +196,12 @@ class HealthChecks:
     async def list_unchecked(self, question: tuple[str, str]) -> list[UncheckedInstance]:
         """Answer ``UNCHECKED``. It scans anew, so that it also has the instances of the last seconds."""
         (namespace, name), found = question, list[UncheckedInstance]()
-        place = 0 if self._switches().health_check_enabled else None
+        place = 0 if self._reach and self._switches().health_check_enabled else None
         while place is not None and len(found) < UNCHECKED_COUNT_MAX:
             targets, place = self._hub.naming.checked_instances(place, HEALTH_LOOK_COUNT)
             for each in read_targets(targets):
                 is_wanted = namespace in ("", each.namespace_id) and name in ("", each.service_name)
-                if is_wanted and (reason := self._explain_unchecked(each)):
+                if is_wanted and each.health_checker.type != "NONE" and (reason := self._explain_unchecked(each)):
                     found.append(UncheckedInstance(*each.key, reason))
             await trio.lowlevel.checkpoint()
         return found[:UNCHECKED_COUNT_MAX]
@@ -250,6 +257,17 @@ class HealthChecks:
 
         change = SetHealth(target.name, healthy, cause=cause if cause and not healthy else msgspec.UNSET)
         self._propose(ChangeMetadata(*target.service, write_change(change)), done)
+        self._process_events()
+
+    def _end_result(self, watched: Watched) -> None:
+        """Make an instance healthy again whose failed check no longer runs. Nothing else would."""
+
+        def done(result: Result) -> None:
+            if not isinstance(result, NacosCoreError):
+                self._schedule.forget_results(watched)
+
+        change = SetHealth(watched.target.name, True, _CHECK_ENDED)
+        self._propose(ChangeMetadata(*watched.target.service, write_change(change)), done)
         self._process_events()
 
     def _log_once(self, watched: Watched, reason: str) -> None:

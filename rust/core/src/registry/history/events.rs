@@ -20,6 +20,8 @@ pub(in super::super) struct Track {
     next_number: u32,
     /// When it left with its member, if that is its last event.
     pub(in super::super) lost_ms: Option<u64>,
+    /// Whether its health is that of a failed check, as far as the events tell.
+    pub(in super::super) has_failed_check: Option<bool>,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +79,9 @@ impl ServiceEvents {
         track.next_number = track.next_number.max(event.number.saturating_add(1));
         track.kept_count += 1;
         track.lost_ms = (event.origin.reason == Reason::MemberLost).then_some(event.time_ms);
+        if position == self.events.len() && !matches!(event.kind, Kind::Enabled | Kind::Disabled) {
+            track.has_failed_check = Some(event.origin.reason == Reason::CheckFailed);
+        }
         let flapping = (track.kept_count > INSTANCE_EVENTS_COUNT_MAX).then(|| Arc::clone(&event.place));
         self.size_bytes += event.size_bytes();
         self.events.insert(position, event);
