@@ -1544,8 +1544,10 @@ class Distro:
         """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
     def set_ended(self, node_ids: Sequence[str]) -> None:
         """Report the members that count as ended. Clients of this node may deregister their instances."""
-    def note_answer(self, node_id: str, incarnation: int) -> None:
-        """Report that an owner has answered, so that no earlier deregistration counts against it."""
+    def note_answer(self, node_id: str, incarnation: int, now_ms: int) -> None:
+        """Report that an owner has answered, so that no client that came earlier deregisters its instances."""
+    def note_goodbye(self, node_id: str, incarnation: int) -> None:
+        """Report that an owner has stopped in order. Its clients have left it shortly before."""
     def set_sites(
         self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
     ) -> None:

@@ -4,7 +4,7 @@ A mutant patches a part of ``distro/``, or the interface between it and the regi
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
@@ -122,6 +122,32 @@ def false_ends(seed: int) -> DistroSimulation:
     return DistroSimulation(seed, profile=DistroProfile(clients=WORKERS, faults=faults))
 
 
+def naps(seed: int) -> DistroSimulation:
+    """Pause nodes with calmer workers, also for so long that they count as down."""
+    faults = FaultProfile(pause_seconds=25.0, lasting_seconds=14.0, kinds=("stall",))
+    clients = replace(WORKERS, workers_count=8, worker_pauses_seconds=(25.0,))
+    return DistroSimulation(seed, seconds=180.0, profile=DistroProfile(clients=clients, faults=faults))
+
+
+def pools(seed: int) -> DistroSimulation:
+    """Start and stop workers that share addresses over HTTP. At times another node takes the addresses over."""
+    faults = FaultProfile(pause_seconds=60.0, lasting_seconds=15.0, kinds=("stall", "crash"))
+    clients = ClientProfile(connections_count=0, addresses_count=0, subscribers_count=0, shared_addresses_count=4)
+    return DistroSimulation(seed, seconds=180.0, profile=DistroProfile(clients=clients, faults=faults))
+
+
+def lone_pauses(seed: int) -> DistroSimulation:
+    """Pause a single node."""
+    faults = FaultProfile(pause_seconds=20.0, lasting_seconds=40.0, kinds=("stall",))
+    return DistroSimulation(seed, nodes_count=1, seconds=120.0, profile=DistroProfile(clients=CALM, faults=faults))
+
+
+def lone_pauses_with_beats(seed: int) -> DistroSimulation:
+    """Pause a single node whose clients all send heartbeats."""
+    profile = replace(lone_pauses(seed).profile, clients=replace(CALM, connections_count=0))
+    return DistroSimulation(seed, nodes_count=1, seconds=120.0, profile=profile)
+
+
 # --- the mutants ------------------------------------------------------------------------------------------------------
 
 
@@ -201,8 +227,22 @@ class NothingOverdue(RecordsProxy):
 class IgnoresAnswers(RecordsProxy):
     """Holds a deregistration against an owner that has answered after it."""
 
-    def note_answer(self, node_id: str, incarnation: int) -> None:
+    def note_answer(self, node_id: str, incarnation: int, now_ms: int) -> None:
         pass
+
+
+class ForgetsAnswerTimes(RecordsProxy):
+    """Takes any worker for the client of a lost owner, also one that was there while the owner answered."""
+
+    def note_answer(self, node_id: str, incarnation: int, now_ms: int) -> None:
+        self.hub.distro.note_answer(node_id, incarnation, 0)
+
+
+REQUEST = node.Process.request
+
+
+def _remove_as_operator(self: node.Process, method: str, path: str, *more: Any) -> None:
+    REQUEST(self, method, "/nacos/v3/admin/ns/instance" if method == "DELETE" else path, *more)
 
 
 def _hide_removals_from_owner(patcher: pytest.MonkeyPatch) -> None:
@@ -304,10 +344,15 @@ STAY = (*HEARD, *MOVING, "Live Instances Stay", "Load Before Serve", "Grace Is K
 STALE = ("Dead Instances Stay Away", "Gone Instances Go", "Converges", "Lists Are True", "Subscribers Know")
 
 SHARED = ("Shared Instances Stay",)
+PAUSES = ("Pauses Are Not Silence",)
 
 MUTANTS = [
     Mutant("a short silence counts as an end", method(Members, "ended", _end_by_silence), reloads, 40, SHARED),
     Mutant("a deregistration outlasts an answer", wrong_records(IgnoresAnswers), false_ends, 40, SHARED),
+    Mutant("an earlier worker counts as a moved client", wrong_records(ForgetsAnswerTimes), naps, 40, SHARED),
+    Mutant("one worker deregisters for all", method(node.Process, "request", _remove_as_operator), pools, 5, SHARED),
+    Mutant("a single node ignores its pause", wrong_records(NeverPaused), lone_pauses, 5, (*MOVING, *PAUSES)),
+    Mutant("a pause counts as missing heartbeats", wrong_records(NeverPaused), lone_pauses_with_beats, 10, PAUSES),
     Mutant("an owner does not learn of a removal", _hide_removals_from_owner, false_ends, 40, ("Living Owners Win",)),
     Mutant("messages take no detour", method(Routes, "detour", lambda self, node_id: ()), broken_links, 10, HEARD),
     Mutant("reports are not passed on", method(Routes, "make_reports", _own_report_only), chains, 5, HEARD),

@@ -3,11 +3,12 @@
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 
 import pytest
 
 from simulation.distro import DistroSimulation
-from simulation.distro_mutants import MUTANTS, Mutant
+from simulation.distro_mutants import MUTANTS, Mutant, lone_pauses, naps, pools
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of
 from simulation.timeline import Trace
 from support.paths import ROOT
@@ -28,6 +29,13 @@ def test_seed_has_no_violation(seed: int) -> None:
     assert report.faults
     assert report.calls_count >= 50
     assert report.pushes_count >= 50
+
+
+@pytest.mark.parametrize("seed", slow_after(1, range(1, 41)))
+@pytest.mark.parametrize("world", [naps, pools, lone_pauses], ids=lambda world: world.__name__)
+def test_workers_and_single_nodes_have_no_violation(world: Callable[[int], DistroSimulation], seed: int) -> None:
+    report = world(seed).run()
+    assert not report.failure, report.details
 
 
 @pytest.mark.slow

@@ -270,7 +270,10 @@ class FakeRecords:
     def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
         pass
 
-    def note_answer(self, node_id: str, incarnation: int) -> None:
+    def note_answer(self, node_id: str, incarnation: int, now_ms: int) -> None:
+        pass
+
+    def note_goodbye(self, node_id: str, incarnation: int) -> None:
         pass
 
     def set_ended(self, node_ids: Sequence[str]) -> None:

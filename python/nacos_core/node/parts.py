@@ -194,7 +194,7 @@ class NodeParts:
 
     def _make_standing(self) -> None:
         steady_seconds, skipped_seconds = self._runtime.find_steady_seconds(), self._runtime.skipped_seconds
-        self._pauses = Pauses(lambda: steady_seconds() - skipped_seconds())
+        self._pauses = Pauses((lambda: steady_seconds() - skipped_seconds()) if skipped_seconds else steady_seconds)
         self._standing: MemberHealth = MemberHealth(
             hub=self._hub,
             replica=self._raft.replica,
@@ -347,7 +347,8 @@ class NodeParts:
 
     def _make_distro(self) -> DistroDriver:
         cluster, merges = self._cluster, self._runtime.merges_changes
-        make = make_lone_driver if cluster is None else partial(make_driver, cluster=cluster, gathers_changes=merges)
+        make_lone = partial(make_lone_driver, notices_pauses=self._runtime.skipped_seconds is None)
+        make = make_lone if cluster is None else partial(make_driver, cluster=cluster, gathers_changes=merges)
         return make(
             self.identity,
             self.settings,

@@ -51,8 +51,8 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     wall_clock: WallClock = system_wall_clock
     steady_seconds: Callable[[], float] = trio.current_time
     """A monotonic clock, unaffected by changes of the wall clock."""
-    skipped_seconds: Callable[[], float] = lambda: 0.0
-    """The part of that clock's time that a test has skipped. It is no pause of the process."""
+    skipped_seconds: Callable[[], float] | None = None
+    """The part of that clock's time that a test has skipped. It is no pause of the process. None: no test can skip."""
     pause: Callable[[float], Awaitable[None]] = trio.sleep
     """Waits some seconds for a client to read. It must also end while a test has stopped the clocks."""
     merges_changes: bool = True

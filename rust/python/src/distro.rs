@@ -303,8 +303,12 @@ impl Distro {
         self.lock().registry_mut().distro_set_present(owners);
     }
 
-    fn note_answer(&self, node_id: &str, incarnation: u64) {
-        self.lock().registry_mut().distro_note_answer((node_id, incarnation));
+    fn note_answer(&self, node_id: &str, incarnation: u64, now_ms: u64) {
+        self.lock().registry_mut().distro_note_answer((node_id, incarnation), now_ms);
+    }
+
+    fn note_goodbye(&self, node_id: &str, incarnation: u64) {
+        self.lock().registry_mut().distro_note_goodbye((node_id, incarnation));
     }
 
     fn set_ended(&self, node_ids: Vec<String>) {

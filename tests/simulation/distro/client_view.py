@@ -31,6 +31,7 @@ class ViewedCluster(Protocol):
     timeline: Timeline
     network: Network
     reach: Reach
+    members: tuple[str, ...]
     has_jumped: bool
     lossy_until: float
 
@@ -62,6 +63,7 @@ class ClientView:
                 continue
             key = (service, address)
             live = self._facts.live(key)
+            self._check_pause(process, key)
             if live is None:
                 self._check_move(process, key)
             elif live.is_address:
@@ -88,6 +90,16 @@ class ClientView:
                 "Moving Instances Stay",
                 f"{process.node_id} dropped {key[1]} from {key[0]}, whose client is moving since {move.since:.3f}",
             )
+
+    def _check_pause(self, process: Process, key: Key) -> None:
+        """Check Pauses Are Not Silence: a single node that wakes waits for the heartbeats that it has held up."""
+        registrations = self._facts.instances[key].registrations
+        if len(self._cluster.members) > 1 or not registrations or not registrations[-1].is_address:
+            return
+        was_beating = registrations[-1].beat_at > process.stalled_at - BEAT_GAP_SECONDS
+        if was_beating and self._timeline.now < process.stalled_until + BEAT_GAP_SECONDS:
+            text = f"{process.node_id} no longer lists {key[1]} as healthy after a pause since {process.stalled_at:.3f}"
+            raise Violation("Pauses Are Not Silence", text)
 
     def _check_connection(self, process: Process, live: Registration, shown: Shown) -> None:
         """Check Heard Instances Stay, and Moving Instances Stay at a node that has missed the new registration."""

@@ -30,6 +30,10 @@ class ClientProfile:
     addresses_count: int = 5
     subscribers_count: int = 4
     workers_count: int = 0
+    worker_pauses_seconds: tuple[float, ...] = (1.0, 3.0, 30.0)
+    """Each worker has one of these as the average pause between its actions."""
+    shared_addresses_count: int = 0
+    """Addresses whose workers register over HTTP."""
     pause_seconds: float = 4.0
     """Average pause between two actions of a client."""
     late_close_seconds_max: float = 4.0

@@ -77,7 +77,7 @@ class Cluster:
         if len(processes) < len(self.hosts):
             return inf
         pairs = ((one, other) for one in processes for other in processes if one is not other)
-        return max(self.network.good_since(*pair) for pair in pairs)
+        return max((self.network.good_since(*pair) for pair in pairs), default=processes[0].running_since)
 
     @property
     def repairs_count(self) -> int:

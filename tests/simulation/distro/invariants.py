@@ -14,7 +14,7 @@ from simulation.distro.client_view import LOSS_SECONDS, ClientView, ViewedCluste
 from simulation.distro.facts import Facts, Key, Registration
 from simulation.distro.network import CONNECT_SECONDS
 from simulation.distro.node import GROUP, NAMESPACE, Listing, Process
-from simulation.distro.sharing import SHARED_SERVICE, Sharing
+from simulation.distro.sharing import SHARED_HTTP_SERVICE, SHARED_SERVICE, Sharing
 from simulation.invariants import Violation
 
 LOOK_SECONDS: Final = 0.5
@@ -46,7 +46,6 @@ Version = tuple[int, str, int, int]
 class CheckedCluster(ViewedCluster, Protocol):
     """The parts of a cluster that the checks need."""
 
-    members: tuple[str, ...]
     services: tuple[str, ...]
     disturbed_at: float
 
@@ -82,7 +81,7 @@ class Invariants:
 
     def on_list_changed(self, process: Process, service: str, before: Listing, after: Listing) -> None:
         """Check Live Instances Stay: a node may drop one only after its owner was unreachable for the grace period."""
-        if service == SHARED_SERVICE:
+        if service in (SHARED_SERVICE, SHARED_HTTP_SERVICE):
             self.sharing.check(process)
             return
         self.client_view.on_list_changed(process, service, before, after)

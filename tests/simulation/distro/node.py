@@ -112,6 +112,7 @@ class Host:
         self.node_id = node_id
         self.process: Process | None = None
         self.incarnation = 0
+        self.is_alone = False
         self.wall_offset_ms = 0
         self.timeline = timeline
         self.network = network
@@ -123,6 +124,7 @@ class Host:
         """Start the next process with an empty registry."""
         assert self.process is None, "one process at a time"
         self.incarnation += 1
+        self.is_alone = len(members) == 1
         self.process = Process(self)
         self.timeline.note(self.node_id, f"starts, incarnation {self.incarnation}")
         self.process.handle_event(MembersListed(members, members))
@@ -167,7 +169,7 @@ class Process:
         self.wall_clock = SteppingClock(
             self._read_wall_clock, lambda: self._timeline.now, self.hub.naming.clock_stepped
         )
-        self.hub.distro.open(host.node_id, host.incarnation, move_grace_ms=grace_ms)
+        self.hub.distro.open(host.node_id, host.incarnation, alone=host.is_alone, move_grace_ms=grace_ms)
         self.hub.distro.set_members([], own_id=host.node_id)
         self._timer_at = float("inf")
         # Whole seconds, so that adding and subtracting the offset causes no rounding errors.

@@ -17,14 +17,14 @@ IPS: Final = tuple(f"10.0.3.{number}" for number in range(1, 7))
 class Worker(Client):
     """Some are busy, as during a reload. Others hold their addresses for long, also at a paused node."""
 
-    def __init__(self, cluster: Cluster, facts: Facts, name: str) -> None:
+    def __init__(self, cluster: Cluster, facts: Facts, name: str, profile: ClientProfile) -> None:
         rng = cluster.timeline.rng(f"temper {name}")
-        super().__init__(cluster, facts, name, ClientProfile(pause_seconds=rng.choice((1.0, 3.0, 30.0))))
+        super().__init__(cluster, facts, name, ClientProfile(pause_seconds=rng.choice(profile.worker_pauses_seconds)))
         self.wanted: list[str] = []
         self._patience_seconds = rng.choice((3.0, 30.0))
         self._sharing = cluster.checker.sharing
         self._connection = 0
-        self._seen_at = 0.0
+        self._seen_at = self._returns_at = 0.0
         self.timeline.after(0.6, self._check_connection)
 
     def act(self) -> None:
@@ -41,6 +41,7 @@ class Worker(Client):
         self._send()
 
     def _send(self) -> None:
+        self._sharing.end_move(self.name)
         if self.process is not None:
             self._sharing.release(self.process, self._connection)
             self.process.run(self._write, self.process, self._connection)
@@ -78,8 +79,11 @@ class Worker(Client):
             if self.is_usable(process):
                 self._seen_at = self.timeline.now
             elif not process.is_alive or self.timeline.now - self._seen_at > self._patience_seconds:
+                if self._sharing.on_given_up(process, self._connection, self.name):
+                    self._returns_at = self.timeline.now + self.rng.choice((0.0, 4.0, 8.0))
                 self._disconnect()
-        if self.process is None and (chosen := self.choose()) and chosen.is_serving and chosen.is_running:
+        is_due = self.timeline.now >= self._returns_at
+        if self.process is None and is_due and (chosen := self.choose()) and chosen.is_serving and chosen.is_running:
             self.timeline.note(self.name, f"connects to {chosen.node_id}")
             connection = chosen.accept("10.0.3.0", lambda: self._follow_redirect(chosen, connection))
             self.process, self._connection, self._seen_at = chosen, connection, self.timeline.now

@@ -8,6 +8,7 @@ from simulation.distro.cluster import Cluster
 from simulation.distro.facts import Facts
 from simulation.distro.faults import FaultProfile, Faults
 from simulation.distro.healing import Healing
+from simulation.distro.http_workers import HttpWorkers
 from simulation.distro.node import NodeProfile
 from simulation.distro.workers import Worker
 from simulation.links import LinkProfile
@@ -97,10 +98,16 @@ class DistroSimulation:
             Subscriber(cluster, facts, f"subscriber{number}", settings)
             for number in range(1, settings.subscribers_count + 1)
         ]
-        workers = [Worker(cluster, facts, f"worker{number}") for number in range(1, settings.workers_count + 1)]
+        workers = [
+            Worker(cluster, facts, f"worker{number}", settings) for number in range(1, settings.workers_count + 1)
+        ]
+        pools = [
+            HttpWorkers(cluster, facts, f"pool{number}", f"10.0.4.{number}")
+            for number in range(1, settings.shared_addresses_count + 1)
+        ]
         self.faults = Faults(cluster, profile.faults, seconds)
         self.healing = Healing(
-            cluster, facts, [*self.publishers, *self.addresses, *workers], self.subscribers, SERVICES
+            cluster, facts, [*self.publishers, *self.addresses, *workers, *pools], self.subscribers, SERVICES
         )
 
     def run(self) -> DistroReport:

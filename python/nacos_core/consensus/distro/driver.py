@@ -441,14 +441,16 @@ def make_lone_driver(
     wall_clock: WallClock,
     process_events: Callable[[], None],
     supervisor: Supervisor,
+    notices_pauses: bool = True,
 ) -> DistroDriver:
     """Create the driver of a single node. Call this before any registration."""
-    hub.distro.open(identity.node_id, identity.incarnation, alone=True)
-    address_grace_seconds = settings.distro_address_grace_ms / 1000
+    # Clients had no other node to connect to, and retry less often the longer this node was away.
+    grace_ms = max(settings.distro_connection_grace_ms, settings.distro_address_grace_ms)
+    hub.distro.open(identity.node_id, identity.incarnation, alone=True, move_grace_ms=grace_ms)
     timing = Timing(
-        # Clients had no other node to connect to, and retry less often the longer this node was away.
-        connection_grace_seconds=max(settings.distro_connection_grace_ms / 1000, address_grace_seconds),
-        address_grace_seconds=address_grace_seconds,
+        connection_grace_seconds=grace_ms / 1000,
+        address_grace_seconds=settings.distro_address_grace_ms / 1000,
+        notices_pauses=notices_pauses,
         gather_seconds=SAVED_INSTANCES_GATHER_SECONDS,
     )
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread)

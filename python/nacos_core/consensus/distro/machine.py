@@ -290,9 +290,9 @@ class Machine:
         self._answer_postponed()
 
     def _report_state(self) -> None:
-        """Tell the core whether instances may expire. The clients of a single node have nowhere to go in a pause."""
+        """Tell the core whether instances may expire. A report that does not follow in time reveals a pause."""
         self._is_reported_current = self.is_current
-        valid_ms = _milliseconds(self.timing.suspicious_seconds) if self.members.others else _FOREVER_MS
+        valid_ms = _milliseconds(self.timing.suspicious_seconds) if self.timing.notices_pauses else _FOREVER_MS
         self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
         seen = [each for each in self.members.others if each.has_route and self.members.is_seen(each, self._now)]
         self.records.set_present([(it.node_id, it.incarnation) for it in seen if self.far_site.is_reachable(it)])
@@ -453,6 +453,7 @@ class Machine:
             case Heartbeat():
                 self._handle_heartbeat(member, message, now)
             case Leaving():
+                self.records.note_goodbye(sender_id, message.incarnation)
                 member.left_at = now
                 member.status = None
             case Changes(batch, is_response):
@@ -507,7 +508,7 @@ class Machine:
         return True
 
     def _handle_heartbeat(self, member: Member, heartbeat: Heartbeat, now: float) -> None:
-        self.records.note_answer(member.node_id, heartbeat.incarnation)
+        self.records.note_answer(member.node_id, heartbeat.incarnation, self._wall_clock())
         is_news = member.status != heartbeat.status
         member.status = heartbeat.status
         member.revision = heartbeat.revision

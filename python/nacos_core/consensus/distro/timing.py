@@ -31,6 +31,8 @@ class Timing(msgspec.Struct, frozen=True):
     suspicious_seconds: float = DISTRO_SUSPICIOUS_SECONDS
     down_seconds: float = limits.DISTRO_DOWN_SECONDS
     stall_seconds: float = DISTRO_STALL_SECONDS
+    notices_pauses: bool = True
+    """False where tests skip time. The core would take each long skip for a pause, and let nothing expire."""
     verify_seconds: float = limits.DISTRO_VERIFY_SECONDS
     gather_seconds: float = DISTRO_GATHER_SECONDS
     load_seconds: float = limits.DISTRO_LOAD_SECONDS

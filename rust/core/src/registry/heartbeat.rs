@@ -46,6 +46,7 @@ impl Registry {
         let Some(link) = self.find_publication(PublisherRef::Address(ip, port, true), key) else {
             return Beat::Unknown;
         };
+        self.count_beat(link, now_ms);
         self.take_over(link, now_ms);
         self.recorded(Actor::new(Reason::Heartbeat), now_ms, |registry| registry.set_healthy(link, true, now_ms));
         self.schedule_beat(link, now_ms);
@@ -61,6 +62,7 @@ impl Registry {
         let is_unchanged = publication.beat != NO_SLOT
             && !self.beats.get(publication.beat).is_adopted
             && !self.belongs_to_another_node(link)
+            && !self.shared_addresses.contains_key(&link)
             && publication.entries.as_slice().iter().all(|entry| entry.instance.healthy);
         is_unchanged.then(|| {
             self.beats.renew(publication.beat, self.beat_due_ms(link, now_ms), now_ms);
@@ -106,10 +108,23 @@ impl Registry {
         (slot != NO_SLOT).then(|| self.beats.get(slot).since_ms)
     }
 
+    /// Return when this node received the last heartbeat or registration of an address, if it has received any.
+    pub(super) fn confirmed_ms(&self, link: u32) -> Option<u64> {
+        let slot = self.publications.get(link).value.beat;
+        self.beaten_ms(link).filter(|_| !self.beats.get(slot).is_adopted)
+    }
+
     fn known_beat(&self, link: u32) -> Beat {
         self.heartbeat_source(link).map_or(Beat::Unknown, |(_, metadata)| Beat::Known {
             interval_ms: metadata.own_beat_interval_ms().unwrap_or(self.client_timing.beat_interval_ms),
         })
+    }
+
+    pub(super) fn beat_interval_ms(&self, link: u32) -> u64 {
+        match self.known_beat(link) {
+            Beat::Known { interval_ms } => interval_ms,
+            Beat::Unknown => self.client_timing.beat_interval_ms,
+        }
     }
 
     /// Mark instances with late heartbeats as unhealthy. Remove instances whose delete timeout has passed, if
@@ -119,7 +134,11 @@ impl Registry {
     pub fn expire(&mut self, now_ms: u64, remove_late: bool) -> Expired {
         let mut expired = Expired::default();
         let mut acted = 0;
-        let overdue = if self.counts_missing_beats(now_ms) { self.beats.overdue_owners(now_ms) } else { Vec::new() };
+        let mut overdue = Vec::new();
+        if self.counts_missing_beats(now_ms) {
+            expired.removed = self.remove_left(now_ms);
+            overdue = self.beats.overdue_owners(now_ms);
+        }
         for link in overdue {
             if acted == EXPIRED_COUNT_MAX {
                 expired.more = true;
@@ -195,7 +214,9 @@ impl Registry {
     }
 
     pub(super) fn unschedule_beat(&mut self, slot: u32) {
-        self.refused_beats.remove(&self.beats.get(slot).owner);
+        let link = self.beats.get(slot).owner;
+        self.refused_beats.remove(&link);
+        self.shared_addresses.remove(&link);
         if let Some(moved) = self.beats.remove(slot) {
             self.publications.value_mut(moved).beat = slot;
         }

@@ -46,6 +46,7 @@ mod snapshot_metadata;
 mod store;
 mod subscribers;
 mod watchers;
+mod workers;
 
 pub use binary::{Content, SnapshotError};
 pub use catalog::ServiceSearch;
@@ -92,6 +93,7 @@ use sites::Nearest;
 use std::collections::{BTreeMap, BTreeSet};
 use subscribers::Subscribers;
 use watchers::Watchers;
+use workers::SharedAddresses;
 
 /// All services of a node with their instances and subscribers.
 #[derive(Debug)]
@@ -113,6 +115,7 @@ pub struct Registry {
     beats: Deadlines,
     /// By publication: the time of the last accepted heartbeat, and why a later one was refused.
     refused_beats: BTreeMap<u32, (u64, Box<str>)>,
+    shared_addresses: SharedAddresses,
     /// When to remove ephemeral addresses that publish nothing; owner: publisher.
     idle: Deadlines,
     /// Services with metadata from operators.
@@ -165,6 +168,7 @@ impl Registry {
             distro: None,
             beats: Deadlines::default(),
             refused_beats: BTreeMap::new(),
+            shared_addresses: SharedAddresses::new(),
             idle: Deadlines::default(),
             services_with_metadata: BTreeMap::new(),
             drained: BTreeSet::new(),
@@ -183,6 +187,7 @@ impl Registry {
     pub fn clock_stepped(&mut self, by_ms: i64) {
         self.beats.clock_stepped(by_ms);
         self.refused_beats.values_mut().for_each(|(since_ms, _)| *since_ms = since_ms.saturating_add_signed(by_ms));
+        self.shared_addresses.values_mut().for_each(|workers| workers.clock_stepped(by_ms));
         self.idle.clock_stepped(by_ms);
         self.services.clock_stepped(by_ms);
         if let Some(distro) = &mut self.distro {

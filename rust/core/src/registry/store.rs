@@ -31,11 +31,13 @@ impl Registry {
         }
         self.keep_drained(publisher, key, &mut instances, now_ms);
         self.note_rewrite(publisher, key, &instances);
+        let known = self.find_publication(publisher.borrowed(), key).map(|it| self.publications.get(it).value.record);
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
+            self.count_registration(link, known.map(|it| it == self.publications.get(link).value.record), now_ms);
             self.schedule_beat(link, now_ms);
         }
-        if matches!(publisher, Publisher::Connection(_)) {
+        if matches!(publisher, Publisher::Connection(_)) && known.is_none() {
             self.replace_kept(link, now_ms);
         }
         Ok(())

@@ -126,8 +126,7 @@ impl Registry {
                     published_ms: record.published_ms,
                     epoch: record.epoch,
                     owner,
-                    hidden_count: 0,
-                    was_hidden: false,
+                    ..Stamp::default()
                 };
                 self.apply_publication(&record.publisher, record.key, instances, stamp, now_ms);
                 if let Some(distro) = &mut self.distro {

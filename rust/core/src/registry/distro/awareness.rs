@@ -53,6 +53,11 @@ impl Awareness {
         (now_ms.saturating_sub(ended_ms) < RESUMED_MS).then_some(began_ms)
     }
 
+    /// Return a time within the pause that began at `began_ms`. Whatever arrived during the pause was read after it.
+    pub(super) fn within_pause_ms(&self, began_ms: u64) -> u64 {
+        began_ms.saturating_add(self.valid_ms)
+    }
+
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         let shift = |time_ms: u64| time_ms.saturating_add_signed(by_ms);
@@ -72,8 +77,13 @@ impl Registry {
     pub fn distro_report_state(&mut self, is_current: bool, now_ms: u64, valid_ms: u64) {
         let Some(awareness) = self.distro.as_deref_mut().map(|distro| &mut distro.awareness) else { return };
         let pause = awareness.is_report_missing(now_ms).then_some((awareness.reported_ms, now_ms));
+        let excused_ms = match pause {
+            // A node without others has nobody to catch up with. Its clients get their responses only now.
+            Some(_) if is_current => Some(now_ms.saturating_add(self.client_timing.beat_interval_ms)),
+            _ if is_current && !awareness.is_current => Some(now_ms),
+            _ => awareness.excused_ms,
+        };
         let pause = pause.or(awareness.pause);
-        let excused_ms = if is_current && !awareness.is_current { Some(now_ms) } else { awareness.excused_ms };
         *awareness = Awareness { is_current, excused_ms, reported_ms: now_ms, valid_ms, pause, ..*awareness };
     }
 

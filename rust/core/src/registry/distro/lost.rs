@@ -5,7 +5,8 @@
 //! like a change of its own. An owner that is alive answers it with a newer version of the record.
 //!
 //! A withdrawal is a guess, because clients may share an address. So it counts only for the instance that it names, only
-//! if the owner has not answered since, and only once that owner counts as ended. A short silence is not enough.
+//! if the client has come here after the owner's last answer, and only once that owner counts as ended. A short silence
+//! is not enough.
 
 use super::super::Registry;
 use super::super::digest::Digest;
@@ -18,7 +19,15 @@ use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
 use super::visibility::visible;
 use std::collections::BTreeSet;
 
+/// A node that stops in order sends its clients away within this time before its goodbye, and still answers meanwhile.
+const MOVING_OUT_MS: u64 = 5_000;
+
 impl Distro {
+    /// Return whether a publication that came at `came_ms` may be the successor of another owner's publication.
+    pub(super) fn may_follow(&self, link: u32, came_ms: u64) -> bool {
+        came_ms >= self.owners.get(self.stamps[link as usize].owner).answered_ms
+    }
+
     fn is_lost(&self, owner: u32) -> bool {
         owner != THIS_NODE && self.is_absent(&self.owners.get(owner).name)
     }
@@ -79,16 +88,28 @@ impl Registry {
     }
 
     /// Report that an owner has answered. What was withdrawn here before belongs to other clients than its own.
-    pub fn distro_note_answer(&mut self, owner: (&str, u64)) {
+    pub fn distro_note_answer(&mut self, owner: (&str, u64), now_ms: u64) {
         let Some(Distro { owners, stamps, moves, .. }) = self.distro.as_deref_mut() else { return };
-        let slot = owners.find(owner);
-        moves.withdrawn.retain(|link, _| Some(stamps[*link as usize].owner) != slot);
+        let Some(slot) = owners.find(owner) else { return };
+        owners.get_mut(slot).answered_ms = now_ms;
+        moves.withdrawn.retain(|link, _| stamps[*link as usize].owner != slot);
+    }
+
+    /// Report that an owner has stopped in order.
+    pub fn distro_note_goodbye(&mut self, owner: (&str, u64)) {
+        let Some(owners) = self.distro.as_deref_mut().map(|distro| &mut distro.owners) else { return };
+        if let Some(owner) = owners.find(owner).map(|slot| owners.get_mut(slot)) {
+            owner.answered_ms = owner.answered_ms.saturating_sub(MOVING_OUT_MS);
+        }
     }
 
     /// Note that a client has deregistered an instance. A closed connection does not count: its client may have moved.
     pub fn note_withdrawal(&mut self, key: KeyParts<'_>, instance: &Instance) {
-        if let Some(service) = self.services.find(key) {
-            self.note_withdrawn_place(service, &Place::of(instance));
+        let (Some(service), place) = (self.services.find(key), Place::of(instance)) else { return };
+        // A client that has registered it here is judged by that publication, in `note_rewrite`.
+        let publisher = |link: &u32| &self.publishers.get(self.publications.get(*link).owner).publisher;
+        if !self.links_at(service, &place).iter().any(|link| matches!(publisher(link), Publisher::Connection(_))) {
+            self.note_withdrawn_place(service, None, &place);
         }
     }
 
@@ -104,16 +125,18 @@ impl Registry {
         let staying: BTreeSet<Place> = instances.iter().map(Place::of).collect();
         let omitted: Vec<_> = self.instances_in(link).map(Place::of).filter(|it| !staying.contains(it)).collect();
         let service = self.publications.get(link).subject;
-        omitted.iter().for_each(|place| self.note_withdrawn_place(service, place));
+        omitted.iter().for_each(|place| self.note_withdrawn_place(service, Some(link), place));
         if let Some(distro) = self.distro.as_deref_mut().filter(|_| !omitted.is_empty()) {
             distro.moves.replaced.note_omission(link);
         }
     }
 
-    fn note_withdrawn_place(&mut self, service: u32, place: &Place) {
+    /// `own`: the publication of the client, if it has registered here.
+    fn note_withdrawn_place(&mut self, service: u32, own: Option<u32>, place: &Place) {
         let mut links = self.links_at(service, place);
         links.retain(|link| self.is_remote(*link));
         let Some(distro) = self.distro.as_deref_mut() else { return };
+        links.retain(|link| own.is_none_or(|own| distro.may_follow(*link, distro.stamps[own as usize].came_ms)));
         for link in links {
             distro.moves.withdrawn.entry(link).or_default().insert(place.clone());
         }

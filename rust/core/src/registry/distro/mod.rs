@@ -160,6 +160,9 @@ impl Distro {
 
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
+        let times = self.stamps.iter_mut().flat_map(|stamp| [&mut stamp.came_ms, &mut stamp.followed_ms]);
+        times.filter(|time_ms| **time_ms > 0).for_each(|time_ms| *time_ms = time_ms.saturating_add_signed(by_ms));
+        self.owners.clock_stepped(by_ms);
         self.removals.clock_stepped(by_ms);
         self.moves.clock_stepped(by_ms);
         self.awareness.clock_stepped(by_ms);

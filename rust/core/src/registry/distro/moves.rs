@@ -1,7 +1,9 @@
 //! Keeps the instances of clients that move to another node: this node has asked them to, or it was paused.
 //!
 //! Nacos clients close their old connection before they register again, up to 3 s later. Their instances stay listed
-//! until then, or until the grace period ends. A standalone node has no other node for its clients and keeps nothing.
+//! until then, or until the grace period ends. The clients of a standalone node return to that node.
+//!
+//! Workers may share an address. So only a publication that came after the move began can be that of the moved client.
 
 use super::super::Registry;
 use super::super::history::{Actor, Place, Reason};
@@ -22,8 +24,8 @@ pub(super) struct Moves {
     grace_ms: u64,
     /// How long they are kept from the start of a pause, if that is longer.
     pause_grace_ms: u64,
-    /// By connection: when this node no longer expects the client to leave. `None` until the next check of the time.
-    redirected: BTreeMap<u64, Option<u64>>,
+    /// By connection.
+    redirected: BTreeMap<u64, Redirect>,
     /// By publication.
     kept: BTreeMap<u32, Kept>,
     /// Publications of other owners with the instances that were withdrawn here since their last answer.
@@ -32,7 +34,15 @@ pub(super) struct Moves {
 }
 
 #[derive(Debug, Clone, Copy)]
+struct Redirect {
+    began_ms: u64,
+    /// When this node no longer expects the client to leave. `None` until the next check of the time.
+    until_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy)]
 struct Kept {
+    began_ms: u64,
     due_ms: u64,
     /// The client has registered at another node.
     has_returned: bool,
@@ -56,11 +66,11 @@ impl Registry {
     /// Keep the instances of a connection if it closes soon, because its client was asked to connect to another node.
     pub fn distro_expect_move(&mut self, connection: u64, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut().filter(|distro| distro.moves.grace_ms > 0) else { return };
-        distro.moves.redirected.insert(connection, None);
+        distro.moves.redirected.entry(connection).or_insert(Redirect { began_ms: now_ms, until_ms: None }).until_ms =
+            None;
         for link in self.links_of_connection(connection) {
             self.move_drained(link, now_ms);
         }
-        self.begin_move(connection);
     }
 
     /// Return whether the client of a publication is on its way to another node.
@@ -71,25 +81,15 @@ impl Registry {
             || matches!(publisher, Publisher::Connection(id) if distro.moves.redirected.contains_key(id))
     }
 
-    /// Forget that the publications of a connection were hidden earlier: only a later registration ends this move.
-    fn begin_move(&mut self, connection: u64) {
-        let links = self.links_of_connection(connection);
-        let Some(distro) = self.distro.as_deref_mut() else { return };
-        for link in links {
-            let stamp = &mut distro.stamps[link as usize];
-            stamp.was_hidden = stamp.hidden_count > 0;
-        }
-    }
-
     /// Remove the publications of a closed connection, except those that are kept because the client is moving.
     pub fn close_connection(&mut self, connection: u64, now_ms: u64) {
-        let moving_until_ms = self.take_move(connection, now_ms);
+        let moving = self.take_move(connection, now_ms);
         for link in self.links_of_connection(connection) {
-            let kept_until_ms = moving_until_ms.filter(|_| !self.is_replaced(link));
-            match (&mut self.distro, kept_until_ms) {
+            let kept = moving.filter(|it| !self.is_replaced(link, it.began_ms));
+            match (&mut self.distro, kept) {
                 (Some(distro), _) if distro.moves.kept.contains_key(&link) => {}
-                (Some(distro), Some(due_ms)) => {
-                    distro.moves.kept.insert(link, Kept { due_ms, has_returned: false });
+                (Some(distro), Some(kept)) => {
+                    distro.moves.kept.insert(link, kept);
                 }
                 _ => self.remove_moved(link, now_ms),
             }
@@ -97,19 +97,21 @@ impl Registry {
         self.remove_idle_connection(connection);
     }
 
-    /// Return until when the client of a closed connection may register elsewhere, or `None` if it is not moving.
-    fn take_move(&mut self, connection: u64, now_ms: u64) -> Option<u64> {
+    /// Return when the client of a closed connection may register elsewhere, or `None` if it is not moving.
+    fn take_move(&mut self, connection: u64, now_ms: u64) -> Option<Kept> {
         let distro = self.distro.as_deref_mut().filter(|distro| distro.moves.grace_ms > 0)?;
         let grace_ms = distro.moves.grace_ms;
         let redirected = distro.moves.redirected.remove(&connection);
-        if redirected.is_some_and(|until_ms| until_ms.is_none_or(|until_ms| now_ms < until_ms)) {
-            return Some(now_ms.saturating_add(grace_ms));
+        if let Some(Redirect { began_ms, .. }) = redirected.filter(|it| it.until_ms.is_none_or(|ms| now_ms < ms)) {
+            return Some(Kept { began_ms, due_ms: now_ms.saturating_add(grace_ms), has_returned: false });
         }
         // The other nodes also count the grace period from the start of the pause.
         let paused_since_ms = distro.awareness.paused_since_ms(now_ms)?;
-        let due_ms = paused_since_ms.saturating_add(grace_ms.max(distro.moves.pause_grace_ms));
-        self.begin_move(connection);
-        Some(due_ms)
+        let mut due_ms = paused_since_ms.saturating_add(grace_ms.max(distro.moves.pause_grace_ms));
+        if distro.is_standalone {
+            due_ms = now_ms.saturating_add(grace_ms); // until now, the client had no node to register at
+        }
+        Some(Kept { began_ms: distro.awareness.within_pause_ms(paused_since_ms), due_ms, has_returned: false })
     }
 
     /// Remove kept publications whose clients have registered again or have not returned in time. Return the number of
@@ -119,15 +121,15 @@ impl Registry {
         self.announce_replaced(now_ms);
         let Some(distro) = self.distro.as_deref_mut() else { return 0 };
         let grace_ms = distro.moves.grace_ms;
-        distro.moves.redirected.retain(|_, until_ms| now_ms < *until_ms.get_or_insert(now_ms.saturating_add(grace_ms)));
+        distro.moves.redirected.retain(|_, it| now_ms < *it.until_ms.get_or_insert(now_ms.saturating_add(grace_ms)));
         let is_current = distro.awareness.is_current(now_ms);
         let mut ended = Vec::new();
         let mut lost = 0;
         for (link, kept) in &mut distro.moves.kept {
             let stamp = &distro.stamps[*link as usize];
-            if stamp.was_hidden && !kept.has_returned {
+            if stamp.followed_ms >= kept.began_ms && !kept.has_returned {
                 // The other nodes must receive the new registration before the removal of the old one.
-                *kept = Kept { due_ms: now_ms.saturating_add(DISTRO_MOVED_MS), has_returned: true };
+                (kept.due_ms, kept.has_returned) = (now_ms.saturating_add(DISTRO_MOVED_MS), true);
             }
             let is_deregistered = kept.has_returned && stamp.hidden_count == 0;
             if is_deregistered || (now_ms >= kept.due_ms && (kept.has_returned || is_current)) {
@@ -150,7 +152,7 @@ impl Registry {
     pub(super) fn answer_removal(&mut self, link: u32, revision: u64, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut() else { return };
         if let Some(kept) = distro.moves.kept.get_mut(&link) {
-            *kept = Kept { due_ms: now_ms, has_returned: true };
+            (kept.due_ms, kept.has_returned) = (now_ms, true);
         } else if distro.is_own(link) && revision.saturating_sub(1) <= distro.owners.get(THIS_NODE).revision {
             let own = distro.owners.get_mut(THIS_NODE);
             own.revision = own.revision.max(revision);
@@ -159,7 +161,7 @@ impl Registry {
         }
     }
 
-    /// Remove kept publications with an instance of this publication: the client has connected to this node again.
+    /// Remove kept publications with an instance of this new publication: the client has connected to this node again.
     pub(in super::super) fn replace_kept(&mut self, link: u32, now_ms: u64) {
         let Some(distro) = self.distro.as_deref().filter(|distro| !distro.moves.kept.is_empty()) else { return };
         let mut replaced = self.duplicates(link);
@@ -170,14 +172,14 @@ impl Registry {
     }
 
     /// Return whether the client has registered an instance of this publication again, here or at another node.
-    fn is_replaced(&self, link: u32) -> bool {
+    fn is_replaced(&self, link: u32, began_ms: u64) -> bool {
         let Some(distro) = self.distro.as_deref() else { return false };
         let Some(stamp) = distro.stamp(link) else { return false };
         let is_newer = |of: &u32| {
             let other = &distro.stamps[*of as usize];
-            other.owner == THIS_NODE && other.revision > stamp.revision
+            other.owner == THIS_NODE && other.revision > stamp.revision && other.came_ms >= began_ms
         };
-        stamp.was_hidden || self.duplicates(link).iter().any(is_newer)
+        stamp.followed_ms >= began_ms || self.duplicates(link).iter().any(is_newer)
     }
 
     /// Return the other publications with an instance of this one.
@@ -247,8 +249,8 @@ impl Moves {
 
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
-        let waits = self.redirected.values_mut().flatten();
-        let times = waits.chain(self.kept.values_mut().map(|kept| &mut kept.due_ms));
+        let waits = self.redirected.values_mut().flat_map(|it| it.until_ms.iter_mut().chain([&mut it.began_ms]));
+        let times = waits.chain(self.kept.values_mut().flat_map(|kept| [&mut kept.began_ms, &mut kept.due_ms]));
         times.for_each(|time_ms| *time_ms = time_ms.saturating_add_signed(by_ms));
         self.replaced.clock_stepped(by_ms);
     }

@@ -36,6 +36,8 @@ pub(super) struct Owner {
     pub(super) revision: u64,
     /// Wall time of the last change on this node.
     pub(super) changed_ms: u64,
+    /// Until this time it has certainly served its clients; 0 if it has never answered.
+    pub(super) answered_ms: u64,
 }
 
 /// All owners. This node is the first one.
@@ -47,6 +49,13 @@ impl Owners {
         let mut owners = Self(Slab::new());
         owners.insert((node_id, incarnation), digester)?;
         Ok(owners)
+    }
+
+    /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
+    pub(super) fn clock_stepped(&mut self, by_ms: i64) {
+        for (_, owner) in self.0.iter_mut().filter(|(_, owner)| owner.answered_ms > 0) {
+            owner.answered_ms = owner.answered_ms.saturating_add_signed(by_ms);
+        }
     }
 
     /// A linear search is enough: the owners are the cluster members and a few earlier incarnations.
@@ -69,6 +78,7 @@ impl Owners {
             instances: 0,
             revision: 0,
             changed_ms: 0,
+            answered_ms: 0,
         };
         Ok(id(self.0.insert(owner)))
     }

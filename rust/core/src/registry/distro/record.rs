@@ -119,10 +119,13 @@ impl Registry {
         }
         let instances = entries.len();
         distro.records_bytes += estimate_bytes(&self.services.get(publication.subject).key, entries);
+        if distro.stamp(link).is_none() {
+            distro.stamps[link as usize].came_ms = now_ms;
+        }
         match cause {
             Cause::Replicated(stamp) => {
                 distro.forget_change(link);
-                distro.stamps[link as usize] = stamp;
+                distro.stamps[link as usize] = Stamp { came_ms: distro.stamps[link as usize].came_ms, ..stamp };
             }
             Cause::Reclaimed(epoch) => {
                 distro.stamps[link as usize].epoch = epoch.saturating_add(1);

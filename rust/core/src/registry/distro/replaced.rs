@@ -52,7 +52,9 @@ impl Registry {
         let Some(distro) = self.distro.as_deref() else { return 0 };
         let is_replaced = |link: &u32| {
             let instances = self.publications.get(*link).value.entries.as_slice().len();
-            self.is_remote(*link) && instances > 0 && distro.stamps[*link as usize].hidden_count as usize == instances
+            let stamp = &distro.stamps[*link as usize];
+            let is_hidden = instances > 0 && stamp.hidden_count as usize == instances;
+            self.is_remote(*link) && is_hidden && distro.may_follow(*link, stamp.followed_ms)
         };
         let replaced: Vec<u32> = links.into_iter().filter(is_replaced).collect();
         replaced.iter().for_each(|link| self.note_replaced(*link, now_ms));
@@ -63,7 +65,9 @@ impl Registry {
     fn note_replaced(&mut self, link: u32, now_ms: u64) {
         let publisher = |of: u32| &self.publishers.get(self.publications.get(of).owner).publisher;
         let mut successors = self.duplicates(link);
-        successors.retain(|of| matches!(publisher(*of), Publisher::Connection(_)));
+        let may_follow =
+            |of: u32| self.distro.as_deref().is_some_and(|it| it.may_follow(link, it.stamps[of as usize].came_ms));
+        successors.retain(|of| matches!(publisher(*of), Publisher::Connection(_)) && may_follow(*of));
         for successor in successors {
             if let (Some(removal), Some(distro)) = (self.removal_for_owner(link, now_ms), &mut self.distro) {
                 distro.moves.replaced.by_successor.entry(successor).or_default().push(removal);

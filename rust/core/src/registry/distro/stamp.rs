@@ -11,6 +11,8 @@ pub(in super::super) struct Stamp {
     pub(super) owner: u32,
     /// Number of its entries that are hidden.
     pub(super) hidden_count: u32,
-    /// An entry was hidden at some time. For a redirected client: since the redirect.
-    pub(super) was_hidden: bool,
+    /// When this node learned of the publication. Only one that came after a client's loss can be its successor.
+    pub(super) came_ms: u64,
+    /// The latest `came_ms` of the publications that hide an entry or have hidden one; 0 if there was none.
+    pub(super) followed_ms: u64,
 }

@@ -42,8 +42,12 @@ impl Registry {
                 let (group, others): (Vec<_>, Vec<_>) = rest.into_iter().partition(is_same);
                 let newest = group.iter().max_by_key(|(of, _)| distro.rank(*of));
                 let winner = newest.map(|(of, _)| distro.stamps[*of as usize].owner);
+                let shown = group.iter().map(|(of, _)| &distro.stamps[*of as usize]);
+                let came_ms = shown.filter(|stamp| Some(stamp.owner) == winner).map(|stamp| stamp.came_ms).max();
                 for (of, at) in group {
-                    let hide = Some(distro.stamps[of as usize].owner) != winner;
+                    let stamp = &mut distro.stamps[of as usize];
+                    let hide = Some(stamp.owner) != winner;
+                    stamp.followed_ms = stamp.followed_ms.max(came_ms.filter(|_| hide).unwrap_or(0));
                     if !distro.set_hidden((of, at), hide) || Some(of) == link {
                         continue;
                     }
@@ -93,7 +97,6 @@ impl Distro {
 
     /// Hide or show an entry. Return whether this changed it.
     fn set_hidden(&mut self, (link, at): (u32, u32), hide: bool) -> bool {
-        self.stamps[link as usize].was_hidden |= hide;
         let count = &mut self.stamps[link as usize].hidden_count;
         if hide {
             let is_new = self.hidden.insert((link, at));

@@ -265,7 +265,13 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        if !state.withdraw(call.actor(Reason::Deregistered), &publisher, service.key()) {
+        let (key, now_ms) = (service.key(), state.now_ms);
+        if !call.is_for_people()
+            && state.stores.write_quietly().registry.leave_to_other_workers(&publisher, key, now_ms)
+        {
+            return Ok(Some(()));
+        }
+        if !state.withdraw(call.actor(Reason::Deregistered), &publisher, key) {
             check_no_other_instance(state, call, api, &service, (ip, port))?;
         }
         Ok(Some(()))
@@ -274,10 +280,14 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
 }
 
 /// Remove an instance that was registered over a connection to a lost member. Return true if that was the only
-/// registration of the address. The route of version 1 counts, because scripts of operators use it.
+/// registration of the address. The route of version 1 counts, because scripts of operators use it, unless the sender
+/// may be a worker with a registration of its own.
 fn remove_lost(state: &mut State, call: &Call<'_>, service: &ServiceName<'_>, address: (&str, u16)) -> bool {
     let (key, now_ms) = (service.key(), state.now_ms);
     if !state.stores.registry.has_lost_owners() || call.request.path.starts_with("/nacos/v3/client/") {
+        return false;
+    }
+    if !call.is_for_people() && state.stores.registry.has_beating(key, address) {
         return false;
     }
     let Some(instance) = state.stores.registry.find_lost(key, address) else { return false };

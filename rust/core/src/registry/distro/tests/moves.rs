@@ -180,13 +180,64 @@ fn living_owner_refutes_a_removal_in_its_name() {
 }
 
 #[test]
-fn standalone_node_keeps_nothing() {
+fn standalone_node_waits_for_its_clients_from_the_end_of_a_pause() {
     let mut alone = Registry::new([7; 16]);
     alone.distro_open_standalone("a", 1).unwrap();
+    alone.distro_set_move_grace(GRACE_MS);
     register(&mut alone, 1, "10.0.0.1", NOW_MS);
-    alone.distro_expect_move(1, NOW_MS);
-    alone.close_connection(1, NOW_MS + 1);
-    assert!(listed_ips(&mut alone).is_empty());
+    register(&mut alone, 2, "10.0.0.1", NOW_MS);
+    alone.distro_report_state(true, NOW_MS, 3000);
+    let woken_ms = NOW_MS + 600_000;
+    alone.close_connection(1, woken_ms);
+    register(&mut alone, 2, "10.0.0.1", woken_ms);
+    alone.withdraw(&Publisher::Connection(2), KEY, woken_ms);
+    for (after_ms, listed_count) in [(0, 1), (GRACE_MS - 1, 1), (GRACE_MS, 0)] {
+        alone.distro_report_state(true, woken_ms + after_ms, GRACE_MS);
+        alone.distro_end_moves(woken_ms + after_ms);
+        assert_eq!(listed_ips(&mut alone).len(), listed_count, "{after_ms}");
+    }
+}
+
+/// Return two nodes that each have a worker at one address. The first one has answered after both registrations.
+fn with_two_workers() -> (Registry, Registry) {
+    let (mut a, mut b) = (node("a"), node("b"));
+    a.distro_set_move_grace(GRACE_MS);
+    register(&mut a, 1, "10.0.0.1", NOW_MS);
+    replicate(&mut a, &mut b, NOW_MS);
+    register(&mut b, 1, "10.0.0.1", NOW_MS + 1);
+    replicate(&mut b, &mut a, NOW_MS + 1);
+    b.distro_note_answer(("a", 1), NOW_MS + 2);
+    (a, b)
+}
+
+#[test]
+fn earlier_worker_does_not_end_a_move() {
+    let pause: fn(&mut Registry) = |a| a.distro_report_state(true, NOW_MS, 3000);
+    for begin in [pause, |a| a.distro_expect_move(1, NOW_MS + 2)] {
+        let (mut a, mut b) = with_two_workers();
+        begin(&mut a);
+        a.close_connection(1, NOW_MS + 5000);
+        deregister(&mut b);
+        replicate(&mut b, &mut a, NOW_MS + 5000);
+        a.distro_end_moves(NOW_MS + 5000);
+        assert_eq!(listed_ips(&mut a), ["10.0.0.1"]);
+    }
+}
+
+#[test]
+fn earlier_worker_withdraws_nothing_for_a_lost_owner() {
+    for (is_orderly, listed_count) in [(false, 1), (true, 0)] {
+        let (_, mut b) = with_two_workers();
+        if is_orderly {
+            b.distro_note_goodbye(("a", 1)); // the worker may be the client that "a" has just sent away
+        }
+        see_crash(&mut b);
+        assert_eq!(b.distro_drop_replaced(("a", 1), NOW_MS + 3), 1 - listed_count);
+        b.note_withdrawal(KEY, &instance("10.0.0.1", 80));
+        deregister(&mut b);
+        b.distro_end_moves(NOW_MS + 4000);
+        assert_eq!(listed_ips(&mut b).len(), listed_count);
+    }
 }
 
 fn see_crash(registry: &mut Registry) {
@@ -307,7 +358,7 @@ fn replaced_publication_is_forgotten_after_a_minute_or_when_its_owner_answers() 
 #[test]
 fn deregistration_does_not_count_against_an_owner_that_answers_after_it() {
     let (mut b, _) = withdrawn_elsewhere();
-    b.distro_note_answer(("a", 1));
+    b.distro_note_answer(("a", 1), NOW_MS + 3);
     see_crash(&mut b);
     b.distro_end_moves(NOW_MS + 4000);
     assert_eq!(listed_ips(&mut b), ["10.0.0.1"]);
