@@ -18,7 +18,8 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.errors import SettingsError
 from nacos_core.integrations.listeners import list_listeners
-from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Presence
+from nacos_core.integrations.presence import DRAIN_SECONDS, Presence
+from nacos_core.integrations.readiness import Ready, find_loop
 from nacos_core.system.platforms import PLATFORM
 
 Message = MutableMapping[str, Any]
@@ -49,6 +50,8 @@ class Registration:
         drain_seconds: time between the removal of the instance and the stop of the server, after SIGTERM. On
             Windows, after Ctrl-Break.
         secure: mark the instance as one that uses TLS, so that Python and Spring call it with ``https://``.
+        ready: a function or coroutine function without arguments, or its name as ``module:function``. It is called
+            every second, and the instance is listed only while it returns true within 5 s.
     """
 
     def __init__(
@@ -65,13 +68,14 @@ class Registration:
         metadata: Mapping[str, str] | None = None,
         drain_seconds: float = DRAIN_SECONDS,
         secure: bool = False,
+        ready: Ready | None = None,
     ) -> None:
         if getattr(app, "__module__", "").startswith(_LITESTAR_ROUTES):
             remedy = f"wrap the application instead: app = Registration(Litestar(...), {service!r})"
             raise SettingsError(f"Litestar passes no lifespan events to its middleware, so {remedy}")
         self.app = app
         self._presence = partial(
-            Presence, service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure
+            Presence, service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure, ready
         )
         self._service = service
         self._expects_lifespan = True
@@ -201,6 +205,5 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
             names = [each.getsockname() for server in servers for each in server.sockets or ()]
         if names:
             listeners = [name[:2] for name in names if isinstance(name, tuple)]
-            if await anyio.to_thread.run_sync(presence.join, listeners, abandon_on_cancel=True):
-                return
-            await anyio.sleep(RETRY_SECONDS)
+            await anyio.to_thread.run_sync(presence.serve, listeners, find_loop(), abandon_on_cancel=True)
+            return

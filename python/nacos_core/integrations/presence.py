@@ -8,13 +8,19 @@ import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from math import inf
+from queue import Empty, SimpleQueue
 from typing import Final
+
+from anyio.lowlevel import EventLoopToken
 
 from nacos_core.client import ClientError, Instance, environment
 from nacos_core.client.blocking import BlockingClient, connect
 from nacos_core.client.naming import check_types
 from nacos_core.errors import SettingsError
+from nacos_core.integrations.readiness import ASK_SECONDS, VALID_SECONDS, Readiness, Ready, check_ready
 from nacos_core.integrations.targets import SECURE_KEY
+from nacos_core.system.clock import monotonic_seconds
 
 DRAIN_SECONDS: Final = 2.0
 """Time for callers to learn that an instance has left. Nacos needs 1 s between members and 0.5 s for a push."""
@@ -40,7 +46,9 @@ class Presence:
         metadata: Mapping[str, str] | None,
         drain_seconds: float,
         secure: bool = False,
+        ready: Ready | None = None,
     ) -> None:
+        check_ready(ready)
         if not isinstance(service, str) or not service:
             raise SettingsError(f"service must be a name, got {service!r}")
         if not isinstance(client, BlockingClient | None):
@@ -58,25 +66,66 @@ class Presence:
         check_types(Instance(ip=self._ip or "", port=port or 0, weight=weight, metadata=self._metadata))
         if port is not None and not 0 < port < 65536:
             raise SettingsError(f"port must be 1 to 65535, got {port}")
-        self.service, self.port, self._drain_seconds = service, port, drain_seconds
+        self.service, self.port, self.drain_seconds, self._ready = service, port, drain_seconds, ready
         self._group, self._cluster, self._weight = group, cluster, weight
         self._client, self._owns_client = client, client is None
         self._registered: Address | None = None
-        self._has_left = False
+        self._deregistered_at = -inf
+        self._left = threading.Event()
         self._lock = threading.Lock()
         self._address_ended = threading.Event()
         """Set when the registered address is removed or replaced."""
 
     def open(self) -> None:
         """Prepare for ``join``. Invalid settings of the client raise an error here, which stops the application."""
-        self._has_left = False
+        self._left = threading.Event()
         if self._client is None:
             self._client = connect()
+
+    def serve(self, listeners: Sequence[Address], loop: EventLoopToken | None = None) -> None:
+        """Keep the application registered while it is ready, until ``leave``. Return after the first attempt."""
+        answers: SimpleQueue[bool] = SimpleQueue()
+        left, attempted = self._left, threading.Event()
+
+        def ask(readiness: Readiness) -> None:
+            while not left.is_set():
+                answers.put(readiness.ask(left))
+                left.wait(ASK_SECONDS)
+            answers.put(False)
+
+        def take_answer() -> bool:
+            try:
+                while True:
+                    answer = answers.get(timeout=VALID_SECONDS)
+                    if answers.empty():
+                        return answer
+            except Empty:
+                return False
+
+        def follow() -> None:
+            is_joined = False
+            try:
+                while not left.is_set() and not (is_joined and self._ready is None):
+                    if self._ready is not None and not take_answer():
+                        is_joined = False
+                        self.withdraw()
+                    elif not is_joined and not (is_joined := self.join(listeners)):
+                        attempted.set()
+                        left.wait(RETRY_SECONDS)
+                    attempted.set()
+            finally:
+                attempted.set()
+
+        if self._ready is not None:
+            readiness = Readiness(self.service, self._ready, loop)
+            threading.Thread(target=ask, args=(readiness,), name="nacos-core ready", daemon=True).start()
+        threading.Thread(target=follow, name="nacos-core join", daemon=True).start()
+        attempted.wait()
 
     def join(self, listeners: Sequence[Address]) -> bool:
         """Register the application, which serves at these addresses. Return False if a later attempt may succeed."""
         with self._lock:
-            if self._has_left or self._client is None:
+            if self._left.is_set() or self._client is None:
                 return True
             ports = {port for _, port in listeners}
             if self.port is None and len(ports) != 1:
@@ -98,17 +147,24 @@ class Presence:
                 return False
             return True
 
+    def withdraw(self) -> None:
+        """Remove the instance until the next ``join``, because the application cannot serve."""
+        with self._lock:
+            if self._registered is not None and not self._left.is_set():
+                _logger.warning("leaving service %s until the application can serve again", self.service)
+                self._deregister()
+
     def leave(self, *, drain: bool) -> None:
         """Remove the instance. With ``drain``, then wait while callers may still choose it."""
         with self._lock:
-            self._has_left = True
-            was_registered = self._registered is not None
+            self._left.set()
             self._deregister()
             if self._owns_client and self._client is not None:
                 self._client.close()
                 self._client = None
-        if drain and was_registered:
-            threading.Event().wait(self._drain_seconds)
+        if drain:
+            threading.Event().wait(max(0.0, self._deregistered_at + self.drain_seconds - monotonic_seconds()))
+            self._deregistered_at = -inf
 
     def _follow_network(self, ip: str, listeners: Sequence[Address], ended: threading.Event) -> None:
         """Choose the address again if this machine loses it."""
@@ -138,6 +194,7 @@ class Presence:
                 self._client.naming.deregister(self.service, *address, group=self._group, cluster=self._cluster)
             except ClientError as error:
                 _logger.warning("cannot leave service %s now: %s", self.service, error)
+            self._deregistered_at = monotonic_seconds()
 
 
 def find_ip(hosts: Sequence[str], servers: Sequence[str]) -> str:

@@ -19,7 +19,8 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.errors import SettingsError
 from nacos_core.integrations.listeners import list_listeners
-from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Presence
+from nacos_core.integrations.presence import DRAIN_SECONDS, Presence
+from nacos_core.integrations.readiness import Ready
 from nacos_core.system.platforms import PLATFORM
 
 _STOP_SIGNAL: Final = PLATFORM.termination_signal
@@ -52,10 +53,12 @@ class Registered:
         metadata: Mapping[str, str] | None = None,
         drain_seconds: float = DRAIN_SECONDS,
         secure: bool = False,
+        ready: Ready | None = None,
     ) -> None:
-        self._presence = Presence(service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure)
+        self._presence = Presence(
+            service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure, ready
+        )
         self._is_used = self._is_signalled = self._has_drained = self._is_finished = False
-        self._ended = threading.Event()
         self._leaving = threading.Lock()
         """Held during the drain, so that the end of the block waits for one that a signal has begun."""
         self._signalling = threading.RLock()
@@ -93,7 +96,7 @@ class Registered:
         self._catch_signal(partial(anyio.from_thread.run_sync, self._finish, token=token))
         self._interrupt = self._scope.cancel
         try:
-            await anyio.to_thread.run_sync(self._join)
+            await anyio.to_thread.run_sync(self._join, token)
         except BaseException:
             await self._leave_async(drain=False)
             raise
@@ -108,24 +111,17 @@ class Registered:
         finally:  # Ctrl-C cancels the task
             await self._leave_async(drain=not isinstance(error, KeyboardInterrupt | anyio.get_cancelled_exc_class()))
 
-    def _join(self) -> None:
+    def _join(self, loop: anyio.lowlevel.EventLoopToken | None = None) -> None:
         listeners = [name[:2] for name in list_listeners() if isinstance(name, tuple)]
         if self._presence.port is None and len(ports := sorted({port for _, port in listeners})) != 1:
             found = ", ".join(map(str, ports)) or "none"
             service = self._presence.service
             raise SettingsError(f"cannot register with service {service}: give port= (TCP ports found: {found})")
-
-        def retry() -> None:
-            while not self._ended.wait(RETRY_SECONDS) and not self._presence.join(listeners):
-                pass
-
         self._presence.open()
-        if not self._presence.join(listeners):
-            threading.Thread(target=retry, name="nacos-core join", daemon=True).start()
+        self._presence.serve(listeners, loop)
 
     def _leave(self, *, drain: bool) -> None:
         if self._process_id == os.getpid():  # a forked worker does not own the instance
-            self._ended.set()
             with self._leaving:
                 self._presence.leave(drain=drain)
 

@@ -1,9 +1,10 @@
-"""Keeps a process in a service while its port answers."""
+"""Keeps a process in a service while its port and its health URL answer."""
 
 import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from math import inf
 from typing import Final
 
 import anyio
@@ -16,12 +17,15 @@ from nacos_core.common.addresses import join_address
 from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
+from nacos_core.integrations.readiness import ANSWER_SECONDS
 
 _PROBE_SECONDS: Final = 1.0
 _STARTING_PROBE_SECONDS: Final = 0.2
 _MISSES_COUNT_MAX: Final = 2
 _SILENCE_SECONDS: Final = 10.0
 _CACHE_SECONDS: Final = 5.0
+_POD_DRAIN_SECONDS: Final = 24.0
+"""Kubernetes kills a pod after 30 s. The program gets its signal within 25 s, and has the rest for its open work."""
 _RETRY_SECONDS: Final = 5.0
 _LOOPBACK: Final = "127.0.0.1"
 
@@ -40,6 +44,8 @@ class Registration:
     cluster: str
     weight: float
     metadata: Sequence[tuple[str, str]]
+    health_url: str | None
+    """A URL, or a path at this port."""
     cache_seconds: float | None
     """None: the server waits for the caches that it knows of, and this process for the others."""
 
@@ -51,10 +57,12 @@ class Registration:
         if not self.ip and is_local(hosts):
             self._addresses[_LOOPBACK] = _LOOPBACK
         self._registered: str | None = None
+        self._trouble = ""
+        """Why the last probe has failed."""
 
     async def check_port(self) -> None:
         """Call this before the process starts. Callers would be sent to any other process that has its port."""
-        if "LISTEN_FDS" not in os.environ and await self._probe():  # otherwise systemd has opened it for this one
+        if "LISTEN_FDS" not in os.environ and await self._find_open():  # otherwise systemd has opened it for this one
             raise StartError(f"another process answers at port {self.port} already: stop it, or choose another port")
 
     async def keep(self) -> None:
@@ -63,9 +71,7 @@ class Registration:
             with anyio.move_on_after(_SILENCE_SECONDS) as patience:
                 ip = await self._wait_for_port()
             if patience.cancelled_caught:
-                self.out.note(
-                    f"not in {self.service} yet: port {self.port} of {' or '.join(self._addresses)} is closed"
-                )
+                self.out.note(f"not in {self.service} yet: {self._trouble}")
                 ip = await self._wait_for_port()
             if not await self._register(ip):
                 await anyio.sleep(_RETRY_SECONDS)
@@ -74,13 +80,23 @@ class Registration:
             while misses_count < _MISSES_COUNT_MAX:
                 await anyio.sleep(_PROBE_SECONDS)
                 misses_count = 0 if await self._probe() else misses_count + 1
-            self.out.note(f"leaving {self.service}, because port {self.port} no longer answers")
+            self.out.note(f"leaving {self.service}, because {self._trouble}")
             await self._deregister(ip)
 
     async def drain(self) -> None:
         """Leave the service, and return when callers have had their time."""
         if (ip := self._registered) is None:
             return
+        is_in_pod = self.cache_seconds is None and "KUBERNETES_SERVICE_HOST" in os.environ
+        with anyio.move_on_after(_POD_DRAIN_SECONDS if is_in_pod else inf) as limit:
+            await self._drain(ip)
+        if limit.cancelled_caught:
+            self.out.note(
+                f"callers of {self.service} may still use this process, but its pod must stop: to wait longer, "
+                "give --wait-for-caches and raise terminationGracePeriodSeconds"
+            )
+
+    async def _drain(self, ip: str) -> None:
         try:
             await self.client.naming.drain(
                 ip,
@@ -109,13 +125,26 @@ class Registration:
         while True:
             if ip := await self._probe():
                 return ip
-            await anyio.sleep(_STARTING_PROBE_SECONDS)
+            await anyio.sleep(_PROBE_SECONDS if self.health_url else _STARTING_PROBE_SECONDS)
 
     async def _probe(self) -> str | None:
-        for probed, ip in self._addresses.items():
+        """Return the address for callers if the process can serve."""
+        if (probed := await self._find_open()) is None:
+            self._trouble = f"port {self.port} of {' or '.join(self._addresses)} is closed"
+            return None
+        if url := self.health_url:
+            url = f"http://{join_address(probed, self.port)}{url}" if url.startswith("/") else url
+            self._trouble = "its health URL has not answered"
+            if trouble := await _ask_health(url):
+                self._trouble = f"its health URL {trouble}"
+                return None
+        return self._addresses[probed]
+
+    async def _find_open(self) -> str | None:
+        for probed in self._addresses:
             with suppress(OSError), anyio.move_on_after(_PROBE_SECONDS):
                 async with await anyio.connect_tcp(probed, self.port):
-                    return ip
+                    return probed
         return None
 
     async def _register(self, ip: str) -> bool:
@@ -143,3 +172,23 @@ class Registration:
             await self.client.naming.deregister(self.service, ip, self.port, group=self.group, cluster=self.cluster)
         except NacosCoreError as error:
             self.out.note(f"cannot leave {self.service} now: {error}")
+
+
+async def _ask_health(url: str) -> str:
+    """Return how a health URL has failed; empty for a status of 2xx."""
+    import httpx2
+
+    with anyio.move_on_after(ANSWER_SECONDS):
+        try:
+            # As in the probes of Kubernetes: a certificate rarely names the address at which its process is asked.
+            async with (
+                httpx2.AsyncClient(trust_env=False, verify=False, timeout=None) as http,
+                http.stream("GET", url) as response,
+            ):
+                with anyio.move_on_after(_PROBE_SECONDS):  # a server logs an error if its reader hangs up
+                    async for _ in response.aiter_raw():
+                        pass
+                return "" if response.is_success else f"answers with status {response.status_code}"
+        except (httpx2.HTTPError, httpx2.InvalidURL) as error:
+            return f"cannot be read: {str(error) or type(error).__name__}"
+    return f"does not answer within {ANSWER_SECONDS:g} s"

@@ -1,5 +1,6 @@
 """``nacos-core run``."""
 
+import re
 import signal
 from collections.abc import Sequence
 from functools import partial
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from nacos_core import Client
     from nacos_core.cli.shared.printer import Printer
 
-_CACHES_HELP: Final = "after the drain, wait this long for callers (5s, and 35s more if Java subscribes)"
+_CACHES_HELP: Final = "after the drain, wait this long for callers (5s; 40s if Java subscribes; in a pod, below 25s)"
 _EPILOG: Final = "The exit code is that of the process, 128 plus its signal, or 126 or 127 if it cannot be started."
 _of_instance: Final = partial(option, section="registration")
 
@@ -28,6 +29,12 @@ def _read_service(text: str) -> tuple[str, int]:
     if not name or not port.isdecimal() or not 0 < int(port) < 65536:
         raise click.BadParameter(f"{text!r} is not SERVICE:PORT")
     return name, int(port)
+
+
+def _read_health_url(text: str) -> str:
+    if not re.fullmatch(r"(https?://[^/\s]+|/)\S*", text):
+        raise click.BadParameter(f"{text!r} is neither a path such as /health nor a URL with http or https")
+    return text
 
 
 def _read_signal(text: str) -> int:
@@ -54,6 +61,9 @@ def _end_by_interrupt() -> None:
 @option("--lock", metavar="NAME", type=kinds.filled, help="run the program only while this process leads")
 @option("--stop-signal", metavar="NAME", type=_read_signal, help="stops the program gracefully, such as QUIT for nginx")
 @_of_instance("--register", metavar="SERVICE:PORT", type=_read_service, multiple=True, help="may be repeated")
+@_of_instance(
+    "--health-url", metavar="URL", type=_read_health_url, help="register only while this URL or path answers with 2xx"
+)
 @_of_instance(
     "--ip", envvar="NACOS_CORE_INSTANCE_IP", help="address for callers (default: that on the way to the server)"
 )
@@ -90,6 +100,8 @@ def main(
     from nacos_core.cli.agents.supervision import Supervisor
     from nacos_core.cli.agents.variables import load_variables
 
+    if instance["health_url"] and not register:
+        raise click.UsageError("--health-url needs --register")
     supervisor: Supervisor | None = None
 
     async def load(client: Client) -> dict[str, str]:

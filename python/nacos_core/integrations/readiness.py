@@ -1,0 +1,74 @@
+"""Asks an application whether it can serve: the argument ``ready`` of all registrations."""
+
+import inspect
+import logging
+import pkgutil
+import threading
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Final
+
+import anyio
+import anyio.from_thread
+import anyio.lowlevel
+
+from nacos_core.errors import SettingsError
+
+ASK_SECONDS: Final = 1.0
+"""Pause between two questions."""
+ANSWER_SECONDS: Final = 5.0
+"""An application that needs longer for its answer is not ready."""
+VALID_SECONDS: Final = ASK_SECONDS + ANSWER_SECONDS
+
+type Ready = Callable[[], bool | Awaitable[bool]] | str
+"""A function, or its name as ``module:function``."""
+
+_logger = logging.getLogger(__name__)
+
+
+def check_ready(ready: object) -> None:
+    """Raise ``SettingsError`` unless this is a ``Ready`` or None."""
+    if not (ready is None or callable(ready) or (isinstance(ready, str) and ":" in ready.strip(":"))):
+        raise SettingsError(f"ready must be a function, or a name such as 'shop:is_ready', got {ready!r}")
+
+
+def find_loop() -> anyio.lowlevel.EventLoopToken | None:
+    """Return the event loop that runs in this thread."""
+    with suppress(RuntimeError):
+        return anyio.lowlevel.current_token()
+    return None
+
+
+class Readiness:
+    """The questions to one process. Ask from one thread, because libraries such as Django connect once in each.
+
+    Args:
+        loop: runs a coroutine, which may use the connections of the application. None: a loop of its own does.
+    """
+
+    def __init__(self, service: str, ready: Ready, loop: anyio.lowlevel.EventLoopToken | None) -> None:
+        self._service, self._ready, self._loop = service, ready, loop
+        self._reason = ""
+
+    def ask(self, ended: threading.Event) -> bool:
+        """Return whether the application is ready. An error counts as a no, and is logged unless it has ``ended``."""
+        try:
+            answer = self._call()
+            reason, level = "" if answer else f"ready returned {answer!r}", logging.INFO
+        except Exception as error:
+            reason, level = f"ready raised {type(error).__name__}: {error}", logging.WARNING
+        if reason and reason != self._reason and not ended.is_set():
+            _logger.log(level, "this process is not ready for service %s: %s", self._service, reason)
+        self._reason = reason
+        return not reason
+
+    def _call(self) -> object:
+        answer = (pkgutil.resolve_name(self._ready) if isinstance(self._ready, str) else self._ready)()
+        if not inspect.isawaitable(answer):
+            return answer
+
+        async def wait() -> object:
+            with anyio.fail_after(ANSWER_SECONDS):
+                return await answer
+
+        return anyio.run(wait) if self._loop is None else anyio.from_thread.run(wait, token=self._loop)
