@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nacos_core::registry::{Form, Registry, View};
+use nacos_core::registry::{Form, Pairs, Registry, Share, View};
 use nacos_core::serve;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -109,7 +109,7 @@ impl Naming {
         serve::Hub::check_persistent(&name, instance).map_err(|error| errors::apply(&error))
     }
 
-    #[pyo3(signature = (namespace, group, service, clusters, healthy_only, now_ms, *, version_1 = false))]
+    #[pyo3(signature = (namespace, group, service, clusters, healthy_only, now_ms, *, version_1 = false, with_share = false))]
     #[expect(clippy::too_many_arguments, reason = "the parameters of a query in the protocol")]
     fn service_info<'py>(
         &self,
@@ -121,10 +121,16 @@ impl Naming {
         healthy_only: bool,
         now_ms: u64,
         version_1: bool,
+        with_share: bool,
     ) -> PyResult<Bound<'py, PyBytes>> {
         let name = self::service((namespace, group, service))?;
         let mut out = Vec::new();
-        let view = View { clusters, healthy_only, form: if version_1 { Form::Version1 } else { Form::Grpc } };
+        let form = match (version_1, with_share) {
+            (true, _) => Form::Version1,
+            (_, true) => Form::WithShare,
+            _ => Form::Grpc,
+        };
+        let view = View { clusters, healthy_only, form };
         self.lock().registry_mut().write_service_info(name.key(), &view, now_ms, &mut out);
         Ok(PyBytes::new(py, &out))
     }
@@ -272,6 +278,11 @@ impl Naming {
     fn set_nearest(&self, minimums: Vec<(Key, u32)>) {
         let borrowed = minimums.iter().map(|(key, minimum)| ((&*key.0, &*key.1, &*key.2), *minimum));
         self.lock().registry_mut().set_nearest(borrowed);
+    }
+
+    fn set_share(&self, service: (&str, &str, &str), share: Option<(f64, Pairs)>) {
+        let share = share.map(|(percent, metadata)| Share { percent, metadata });
+        self.lock().registry_mut().set_share(service, share);
     }
 
     fn note_refused_beat(&self, service: (&str, &str, &str), address: (&str, u16), cause: &str) {

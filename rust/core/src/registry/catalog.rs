@@ -28,7 +28,7 @@ pub struct ServiceView {
     healthy_instance_count: usize,
     /// `"true"` or `"false"`: clients expect a string.
     trigger_flag: &'static str,
-    /// Instances that get requests: healthy, enabled and with a weight. Only in searches that rank by trouble.
+    /// Instances that get requests: healthy, enabled, with a weight, and not stopped by a share. Only in searches that rank by trouble.
     #[serde(skip_serializing_if = "Option::is_none")]
     serving_count: Option<usize>,
 }
@@ -341,7 +341,7 @@ impl Registry {
             service_metadata.and_then(|of| of.service.as_ref()).map_or(0.0, ServiceRecord::protect_threshold);
         let links = self.publications.of_subject(id);
         let (mut clusters, mut count, mut healthy_count, mut place) = (BTreeSet::new(), 0, 0, String::new());
-        let (mut serving_count, mut unreachable_count) = (0, 0);
+        let (mut serving_count, mut unreachable_count, share) = (0, 0, self.shares.get(key));
         for (link, entry) in
             links.flat_map(|link| repeat(link).zip(visible(&self.publications, self.distro.as_deref(), link)))
         {
@@ -352,8 +352,9 @@ impl Registry {
             let instance: &Instance = overlaid.as_ref().unwrap_or(&entry.instance);
             healthy_count += usize::from(instance.healthy);
             let is_reachable = self.distance(link) != Distance::Unreachable;
-            serving_count += usize::from(instance.is_serving() && is_reachable);
-            unreachable_count += usize::from(instance.is_serving() && !is_reachable);
+            let is_serving = instance.is_serving() && !share.is_some_and(|share| share.stops(instance));
+            serving_count += usize::from(is_serving && is_reachable);
+            unreachable_count += usize::from(is_serving && !is_reachable);
         }
         ServiceView {
             name: key.name().to_owned(),

@@ -40,6 +40,7 @@ mod sampling;
 mod select;
 mod service_metadata;
 mod services;
+mod share;
 mod sites;
 mod snapshot;
 mod snapshot_metadata;
@@ -72,6 +73,7 @@ pub use render::{Form, View};
 pub use sampling::SampledInstance;
 pub use select::in_clusters;
 pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
+pub use share::Share;
 pub use sites::Sites;
 pub use snapshot_metadata::DecodedMetadata;
 pub use subscribers::Subscription;
@@ -89,6 +91,7 @@ use publishers::Publishers;
 use recording::Recording;
 use responsible::Responsible;
 use services::Services;
+use share::Shares;
 use sites::Nearest;
 use std::collections::{BTreeMap, BTreeSet};
 use subscribers::Subscribers;
@@ -108,6 +111,7 @@ pub struct Registry {
     responsible: Responsible,
     sites: Sites,
     nearest: Nearest,
+    shares: Shares,
     names: NameHash,
     /// Replication state of ephemeral publications; `None` before `distro_open`.
     distro: Option<Box<Distro>>,
@@ -164,6 +168,7 @@ impl Registry {
             responsible: Responsible::new(&digest_key),
             sites: Sites::default(),
             nearest: Nearest::default(),
+            shares: Shares::new(),
             names,
             distro: None,
             beats: Deadlines::default(),

@@ -4,9 +4,10 @@ use super::distro::visible;
 use super::key::KeyParts;
 use super::model::{Instance, Publisher, PublisherRef};
 use super::protect::{ResponseInstance, protect};
-use super::render::{View, write_head, write_hosts, write_tail};
+use super::render::{Form, View, write_head, write_hosts, write_share, write_tail};
 use super::select::select;
 use super::service_metadata::ServiceMetadata;
+use super::share::Share;
 use super::sites::Distance;
 use super::{Registry, RegistryError};
 use std::sync::atomic::Ordering;
@@ -19,6 +20,15 @@ const CREATED_KIND_KEPT_MS: u64 = 60_000;
 enum Rendering {
     Cached,
     Once,
+}
+
+/// The instances of a response.
+pub(super) struct List<'a> {
+    pub(super) entries: Vec<ResponseInstance<'a>>,
+    share: Option<&'a Share>,
+    /// The instances to which the share gives no calls.
+    withheld: Vec<ResponseInstance<'a>>,
+    is_protected: bool,
 }
 
 /// Size of the registry.
@@ -222,9 +232,13 @@ impl Registry {
         out: &mut Vec<u8>,
     ) -> (u64, bool) {
         let id = self.services.find(key).expect("the list of an unknown service needs no rendering");
-        let (entries, is_protected) = self.visible_instances(id, view);
-        let start = out.len();
-        write_hosts(out, key, view, &entries);
+        let distance = self.listed_distance(id, view.clusters);
+        let (list, start) = (self.list_within(id, view, distance), out.len());
+        write_hosts(out, key, view, &list.entries);
+        if let Some(share) = list.share.filter(|_| view.form == Form::WithShare) {
+            write_share(out, key, share, &list.withheld);
+        }
+        let is_protected = list.is_protected;
         if rendering == Rendering::Cached {
             self.services.keep_view(id, view, &out[start..], is_protected);
         }
@@ -244,20 +258,33 @@ impl Registry {
         view: &View<'_>,
         distance: Distance,
     ) -> (Vec<ResponseInstance<'_>>, bool) {
-        let service_metadata = self.services.get(id).service_metadata.as_deref();
-        let threshold = service_metadata.and_then(ServiceMetadata::protect_threshold);
-        let mut entries = self.select_within(id, view, distance);
-        let is_protected = protect(&mut entries, threshold);
-        (entries, is_protected)
+        let list = self.list_within(id, view, distance);
+        (list.entries, list.is_protected)
     }
 
-    /// Return the instances of a view up to a distance, without protection.
-    pub(super) fn select_within(&mut self, id: u32, view: &View<'_>, distance: Distance) -> Vec<ResponseInstance<'_>> {
-        let (sites, distro) = (&self.sites, self.distro.as_deref());
+    /// Return the list of a view up to a distance. Protection comes before the weights of a share, because callers
+    /// choose among all instances that it shows as healthy.
+    fn list_within(&mut self, id: u32, view: &View<'_>, distance: Distance) -> List<'_> {
+        let service_metadata = self.services.get(id).service_metadata.as_deref();
+        let threshold = service_metadata.and_then(ServiceMetadata::protect_threshold);
+        let mut list = self.select_within(id, view, distance);
+        list.is_protected = protect(&mut list.entries, threshold);
+        if let Some(share) = list.share {
+            share.weigh(&mut list.entries);
+        }
+        list
+    }
+
+    /// Return the instances of a view up to a distance, without protection and without the weights of a share.
+    pub(super) fn select_within(&mut self, id: u32, view: &View<'_>, distance: Distance) -> List<'_> {
+        let (sites, distro, service) = (&self.sites, self.distro.as_deref(), self.services.get(id));
         let is_within = |link: &u32| distance == Distance::Unreachable || sites.distance(distro, *link) <= distance;
         let links = self.publications.of_subject(id).filter(is_within);
         let entries = links.flat_map(|link| visible(&self.publications, distro, link).rev());
-        select(entries, self.services.get(id).service_metadata.as_deref(), &mut self.digester, view)
+        let mut entries = select(entries, service.service_metadata.as_deref(), &mut self.digester, view);
+        let share = self.shares.get(&service.key);
+        let withheld = share.map(|share| share.withhold(&mut entries)).unwrap_or_default();
+        List { entries, share, withheld, is_protected: false }
     }
 }
 

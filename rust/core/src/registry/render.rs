@@ -1,10 +1,11 @@
 //! Renders instance lists as JSON for clients (order and presence of the fields as recorded in protocol/answers).
 
-use super::json::{write_bool, write_escaped, write_float, write_integer, write_string, write_utf8};
+use super::json::{to_text, write_bool, write_escaped, write_float, write_integer, write_string, write_utf8};
 use super::key::{KeyParts, same_text};
 use super::metadata::{ID_GENERATOR_KEY, Metadata};
 use super::model::Instance;
 use super::protect::ResponseInstance;
+use super::share::Share;
 use crate::limits::VIEWS_COUNT_MAX;
 use std::ops::Range;
 
@@ -12,11 +13,14 @@ use std::ops::Range;
 const METADATA_VARIANTS_COUNT_MAX: usize = 4;
 
 /// The protocol that a list is written for.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub enum Form {
     /// With the plain name of the service. Some clients refuse further fields.
     #[default]
     Grpc,
+    /// For the client of this package, if the service has a share: also with that rule and the instances that it
+    /// withholds, so that testers can reach them.
+    WithShare,
     /// With the name as `group@@name`.
     Http,
     /// Version 1 of HTTP, and UDP: also with `dom` and the `valid` of each instance, which clients of Nacos 1 read.
@@ -35,17 +39,18 @@ pub struct View<'a> {
 }
 
 impl View<'_> {
-    fn has_valid(&self) -> bool {
-        self.form == Form::Version1
+    /// Return the form of the rendered instances. gRPC and HTTP differ only before them.
+    fn form_of_hosts(&self) -> Form {
+        if self.form == Form::Http { Form::Grpc } else { self.form }
     }
 }
 
-/// The rendered `hosts` array of one view.
+/// The rendered `hosts` array of one view, with the fields of a share that follow it.
 #[derive(Debug)]
 struct Rendered {
     clusters: Box<str>,
     healthy_only: bool,
-    has_valid: bool,
+    form: Form,
     hosts: Box<[u8]>,
     is_protected: bool,
 }
@@ -57,10 +62,10 @@ pub(super) struct Views(Vec<Rendered>);
 impl Views {
     /// Return the rendered hosts and whether the list is protected.
     pub(super) fn find(&self, view: &View<'_>) -> Option<(&[u8], bool)> {
-        let flags = (view.healthy_only, view.has_valid());
+        let flags = (view.healthy_only, view.form_of_hosts());
         let mut views = self.0.iter();
         let found =
-            views.find(|kept| (kept.healthy_only, kept.has_valid) == flags && same_text(&kept.clusters, view.clusters));
+            views.find(|kept| (kept.healthy_only, kept.form) == flags && same_text(&kept.clusters, view.clusters));
         found.map(|kept| (&*kept.hosts, kept.is_protected))
     }
 
@@ -69,13 +74,7 @@ impl Views {
         let freed = if self.0.len() < VIEWS_COUNT_MAX { 0 } else { self.0.remove(0).hosts.len() };
         self.0.reserve_exact(1);
         let (clusters, healthy_only) = (view.clusters.into(), view.healthy_only);
-        self.0.push(Rendered {
-            clusters,
-            healthy_only,
-            has_valid: view.has_valid(),
-            hosts: hosts.into(),
-            is_protected,
-        });
+        self.0.push(Rendered { clusters, healthy_only, form: view.form_of_hosts(), hosts: hosts.into(), is_protected });
         freed
     }
 
@@ -88,7 +87,7 @@ impl Views {
 /// Append the ServiceInfo up to the value of `hosts`.
 pub(super) fn write_head(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, view: &View<'_>, cache_ms: u64) {
     out.extend_from_slice(b"{\"name\":");
-    if view.form == Form::Grpc {
+    if matches!(view.form, Form::Grpc | Form::WithShare) {
         write_string(out, name);
     } else {
         write_grouped(out, group, name);
@@ -132,7 +131,7 @@ pub(super) fn write_hosts(
         if at > 0 {
             out.push(b',');
         }
-        write_fields(out, &service, instance, view.has_valid());
+        write_fields(out, &service, instance, view.form == Form::Version1);
         let (metadata, start) = (&instance.metadata, out.len());
         if let Some((_, range)) = written.iter().find(|(other, _)| *other == metadata) {
             out.extend_from_within(range.clone());
@@ -144,6 +143,14 @@ pub(super) fn write_hosts(
         }
     }
     out.push(b']');
+}
+
+/// Append the fields that follow `hosts` in `Form::WithShare`.
+pub(super) fn write_share(out: &mut Vec<u8>, key: KeyParts<'_>, share: &Share, withheld: &[ResponseInstance<'_>]) {
+    out.extend_from_slice(b",\"share\":");
+    out.extend_from_slice(to_text(share).as_bytes());
+    out.extend_from_slice(b",\"withheld\":");
+    write_hosts(out, key, &View::default(), withheld);
 }
 
 /// Append a single instance.

@@ -280,6 +280,12 @@ impl Services {
             self.changed.push(service);
         }
         changed.digest = changed.digest - before + after;
+        self.drop_list(service);
+    }
+
+    /// Forget the rendered list of a service, and make the next one newer than any that was sent.
+    pub(super) fn drop_list(&mut self, service: u32) {
+        let changed = &mut self.services[service as usize];
         self.rendered_bytes -= changed.views.clear();
         changed.changed_ms = *changed.last_sent_ms.get_mut() + 1;
         self.sizes.unmeasured.insert(service);

@@ -121,11 +121,13 @@ impl Registry {
         let (view, service) = (View { clusters, ..View::default() }, self.services.get(id));
         let minimum = self.nearest.minimum(service) as usize;
         let threshold = service.service_metadata.as_ref().and_then(|of| of.protect_threshold()).unwrap_or(0.0);
-        if minimum > 0 && are_enough(&self.select_within(id, &view, Distance::Near), minimum, threshold) {
+        if minimum > 0 && are_enough(&self.select_within(id, &view, Distance::Near).entries, minimum, threshold) {
             return Distance::Near;
         }
         let has_unreachable = self.publications.of_subject(id).any(|link| self.distance(link) == Distance::Unreachable);
-        if has_unreachable && self.select_within(id, &view, Distance::Far).iter().any(|it| it.instance().is_serving()) {
+        if has_unreachable
+            && self.select_within(id, &view, Distance::Far).entries.iter().any(|it| it.instance().is_serving())
+        {
             return Distance::Far;
         }
         Distance::Unreachable

@@ -12,7 +12,7 @@ use super::{ConnectionId, Hub, LOCAL_SLOT};
 use crate::configs::{self, Labels};
 use crate::limits::CLIENT_SCAN_COUNT;
 use crate::registry::history::{Actor, Reason};
-use crate::registry::{KeyParts, Publisher, ResourceKey};
+use crate::registry::{Form, KeyParts, Publisher, Registry, ResourceKey};
 use foldhash::fast::FixedState;
 use serde::Serialize;
 
@@ -75,6 +75,12 @@ impl Client {
     /// Return whether this is a command of an operator, whose reads of a list are no sign of a caller.
     pub(super) fn is_command(&self) -> bool {
         self.labels.get("nacos-core.command").is_some()
+    }
+
+    /// Return the form in which this client gets the list of a service. Without a share, all clients get the same one.
+    pub(super) fn list_form(&self, registry: &Registry, service: KeyParts<'_>) -> Form {
+        let is_own = self.version.starts_with("Nacos-Python-Client:nacos-core-");
+        if is_own && registry.has_share(service) { Form::WithShare } else { Form::Grpc }
     }
 
     /// Return whether this is the official Go client. The response to any of its listeners makes it forget the

@@ -9,6 +9,7 @@ mod pushes;
 mod reference_model;
 mod responses;
 mod sampling;
+mod shares;
 mod snapshots;
 mod watching;
 

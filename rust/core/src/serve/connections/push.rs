@@ -8,7 +8,7 @@ use hashbrown::HashMap;
 
 use super::deliveries::{Message, PushCounts, Receiver, Retries, Spelling, Turn};
 use crate::grpc::{SharedMessage, payload};
-use crate::registry::{ResourceKey, View};
+use crate::registry::{Form as ListForm, ResourceKey, View};
 use crate::serve::rights::{Kind, Resource};
 use crate::serve::routing::responses::json_string;
 use crate::serve::{Client, ConnectionId, Hub, Owner, State};
@@ -17,8 +17,9 @@ use crate::{gzip, limits};
 /// Number of further pushes to the last connection of a round. They share its write, and their acknowledgements a read.
 const EXTRA_PUSHES_COUNT_MAX: usize = 24;
 
-/// A service or config, the cluster filter or tenant of its receivers, whether they take compression, and their spelling.
-type Form = (Kind, ResourceKey, Box<str>, bool, Spelling);
+/// A service or config, the cluster filter or tenant of its receivers, whether they take compression, their spelling,
+/// and their form of a list.
+type Form = (Kind, ResourceKey, Box<str>, bool, Spelling, ListForm);
 
 /// The messages of one announcement. All hubs use the same ones. `None`: the list is too large for clients.
 #[derive(Debug, Default)]
@@ -218,7 +219,14 @@ impl Hub {
         if receiver.kind == Kind::Config {
             self.state.stores.write_quietly().configs.notified(receiver.connection, receiver.key.parts());
         }
-        let entry = messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed, spelling));
+        let registry = &self.state.stores.registry;
+        let list_form = if receiver.kind == Kind::Naming && registry.has_any_share() {
+            self.client_of(receiver.connection)?.list_form(registry, receiver.key.parts())
+        } else {
+            ListForm::Grpc
+        };
+        let entry =
+            messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed, spelling, list_form));
         let message = match entry {
             hashbrown::hash_map::Entry::Occupied(known) => known.into_mut(),
             hashbrown::hash_map::Entry::Vacant(new) => {
@@ -230,7 +238,7 @@ impl Hub {
     }
 
     fn encode(&mut self, form: &Form) -> Option<Message> {
-        let &(kind, ref key, ref variant, may_compress, spelling) = form;
+        let &(kind, ref key, ref variant, may_compress, spelling, list_form) = form;
         let key = key.parts();
         let request_id = self.totals.next_request_id();
         let mut body = std::mem::take(&mut self.state.body);
@@ -238,7 +246,7 @@ impl Hub {
         let request_type = match kind {
             Kind::Naming => {
                 body.extend_from_slice(b",\"serviceInfo\":");
-                let view = View { clusters: variant, ..View::default() };
+                let view = View { clusters: variant, healthy_only: false, form: list_form };
                 let (stores, now_ms) = (&mut self.state.stores, self.state.now_ms);
                 if !stores.registry.write_cached_service_info(key, &view, now_ms, &mut body) {
                     stores.write_quietly().registry.write_pushed_service_info(key, &view, now_ms, &mut body);

@@ -14,7 +14,7 @@ use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
 use crate::registry::history::Reason;
-use crate::registry::{Form, Instance, Publisher, ResourceKey, View};
+use crate::registry::{Instance, Publisher, ResourceKey, View};
 use crate::serve::event::{Api, Event, PersistentInstance};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Budget, Refusal, State};
@@ -231,7 +231,8 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
-    let view = View { clusters, healthy_only: false, form: Form::Grpc };
+    let view =
+        View { clusters, healthy_only: false, form: call.client.list_form(&state.stores.registry, service.key()) };
     let is_written = close_with_list(state, &service, &view);
     // The subscription stands even if the list is too large, so the client gets the first list that fits.
     if let Some(subscription) = subscription {
@@ -265,7 +266,8 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     {
         state.stores.registry.note_read(service.key(), state.now_ms);
     }
-    let view = View { clusters, healthy_only: request.healthy_only, form: Form::Grpc };
+    let form = call.client.list_form(&state.stores.registry, service.key());
+    let view = View { clusters, healthy_only: request.healthy_only, form };
     if !close_with_list(state, &service, &view) {
         return refuse_list(state, RESPONSE, &service);
     }
