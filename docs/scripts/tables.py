@@ -22,6 +22,7 @@ MARK = "<!-- `make api` writes the rest of this page -->"
 COMMANDS = {str(each.__struct_config__.tag): each for feature in FEATURES for each in feature.commands}
 NEWER_COMMANDS: dict[str, str] = {
     "checks that the log repeats, retries with a request id, and the forced codes of a change": "write.*",
+    "the share of a version (`naming share`)": "share.set",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 

@@ -208,3 +208,30 @@ def test_weight_of_an_operator_is_marked(node: NodeProcess, open_view: OpenView)
     register(node, namespace, "billing", "10.0.0.1", "PUT", weight="9")
     expect(page.get_by_title("An operator has set this weight. The instance has registered with 1.")).to_have_count(1)
     assert accessibility_errors(page) == []
+
+
+def test_share_is_set_shown_and_removed(node: NodeProcess, open_view: OpenView) -> None:
+    namespace = phrases.unique("shares")
+    for ip, version in (("10.0.0.1", "1"), ("10.0.0.2", "2")):
+        register(node, namespace, "billing", ip, metadata=f"version={version}")
+    page = open_view(f"service?namespace={namespace}&name=billing")
+    page.get_by_role("button", name="Share: none").click()
+    page.get_by_label("Percent").fill("10")
+    expect(page.get_by_text("Spring Cloud's default load balancer")).to_be_visible()
+    page.get_by_label("Percent").fill("100")
+    page.get_by_role("dialog").get_by_label("Metadata").fill("version=2")
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("button", name="Share: 100% for version=2")).to_be_visible()
+    expect(page.get_by_role("row").filter(has_text="10.0.0.1:80")).to_contain_text("Withheld")
+
+    page.get_by_role("switch", name=re.compile(r"10\.0\.0\.2")).click()
+    expect(page.get_by_text("No instance with version=2 can serve")).to_be_visible()
+    expect(page.get_by_role("row").filter(has_text="10.0.0.1:80")).to_contain_text("Serving")
+    overview = open_view("")
+    expect(overview.get_by_role("region", name="Shares that are not met")).to_contain_text("100% for version=2")
+
+    page.get_by_role("button", name="Share: 100% for version=2").click()
+    page.get_by_role("button", name="Remove").click()
+    page.get_by_role("dialog", name="Remove the share of billing?").get_by_role("button", name="Remove").click()
+    expect(page.get_by_role("button", name="Share: none")).to_be_visible()

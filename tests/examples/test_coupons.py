@@ -4,7 +4,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from collections import Counter
 from contextlib import ExitStack, suppress
 
@@ -139,12 +138,14 @@ def test_no_call_fails(tmp_path):
         commands.ok("config", "set", "calculation.yaml", "discount_max: 20", "--wait", "--force")
         assert platform.sample("price") == {"980.00": 30}
 
+        commands.ok("naming", "share", "calculation", "0", "version=2")
         platform.add("calculation", "calculation.py 2")
-        commands.ok("naming", "share", "calculation", "10", "version=2")
-        time.sleep(1)  # the push
-        assert 15 <= platform.sample("version", 500)["2"] <= 90
+        assert platform.sample("version", 100) == {"1": 100}
         tested = [http.get("http://gateway/price/SPRING?amount=1", headers={"version": "2"}) for _ in range(10)]
         assert {each.json()["version"] for each in tested} == {"2"}
+        commands.ok("naming", "share", "calculation", "10", "version=2")
+        wait_until(lambda: platform.sample("version")["2"])
+        assert 15 <= platform.sample("version", 500)["2"] <= 90
 
         for service, old in running.items():
             platform.add(service)

@@ -22,7 +22,7 @@ from support.sample_commands import Log, change_prompt, publish, release, reques
 
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
-    "service": "persistent_instances service_metadata nearest_minimums",
+    "service": "persistent_instances service_metadata nearest_minimums service_shares",
     "record": "applies applied_values undone_changes bulk_writes instance_records applied_requests",
     "condition": "service_conditions",
     "folder": "folder_marks",

@@ -6,6 +6,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core import _core
+from nacos_core.common.shares import Share
 from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.access import commands as access
@@ -63,6 +64,7 @@ from nacos_core.features.naming import instance_log
 from nacos_core.features.naming.changes import CreateService, InstanceName, Selector, write_change
 from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
+from nacos_core.features.naming.shares import SetShare
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import commands as webhooks
@@ -132,6 +134,7 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
     yield SetNearest(("public", "DEFAULT_GROUP", "orders"), 1)
+    yield SetShare(SERVICE, Share(10.0, {"version": "2"}), "ann")
     yield NoteConditions([(SERVICE, Condition(), Condition("down"))])
     yield DismissService(SERVICE, 1)
     yield ShiftTime(1)

@@ -47,6 +47,10 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
         if services:
             out.heading(title, colour)
             out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, services))
+    if found.unmet_shares:
+        out.heading(t"Shares that are not met: start that version, or change them with {action('naming share')}", "red")
+        unmet = [(_name(it.group, it.service), it.namespace, str(it.share), it.explain()) for it in found.unmet_shares]
+        out.table(("SERVICE", "NAMESPACE", "SHARE", "WHY"), unmet)
     _print_unchecked(out, found.unchecked_instances)
     if found.rejections:
         out.heading(t"Rejected configurations: {action('config delivery')} says why", "red")

@@ -276,6 +276,7 @@ class BlockingNamingClient(_Part[Services]):
     unchecked = blocking(Services.unchecked)
     update = blocking(Services.update)
     weights = blocking(Services.weights)
+    shares = blocking_items(Services.shares)
     share = blocking(Services.share)
     reset_weights = blocking(Services.reset_weights)
     remove_unreachable = blocking(Services.remove_unreachable)

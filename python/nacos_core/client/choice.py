@@ -5,7 +5,8 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from typing import Any, Final
 
 from nacos_core.common.addresses import strip_brackets
-from nacos_core.domain.naming.model import Instance
+from nacos_core.common.shares import Share
+from nacos_core.domain.naming.model import Instance, Service
 from nacos_core.errors import SettingsError
 
 Address = tuple[str, int]
@@ -17,7 +18,10 @@ _DRAWS_COUNT_MAX: Final = 8
 class Pool:
     """The instances that may get calls. It never changes, so any thread may use it."""
 
-    def __init__(self, instances: Iterable[Instance] = ()) -> None:
+    def __init__(
+        self, instances: Iterable[Instance] = (), share: Share | None = None, withheld: Iterable[Instance] = ()
+    ) -> None:
+        self._share, self._withheld = share, tuple(withheld)
         self.instances = tuple(each for each in instances if each.healthy and each.enabled and each.weight > 0)
         self._derived: dict[Hashable, Any] = {}
 
@@ -28,6 +32,12 @@ class Pool:
     def addresses(self) -> frozenset[Address]:
         """Return the addresses of the instances."""
         return self._derive("addresses", lambda: frozenset(map(address_of, self.instances)))
+
+    @property
+    def standby(self) -> Pool:
+        """Return the withheld instances that get all calls once the server notices that the listed ones have failed."""
+        is_ready = self._withheld and self._share and self._share.percent
+        return self._derive("standby", lambda: Pool(self._withheld)) if is_ready else EMPTY
 
     def choose(self, rng: random.Random, skipped: Collection[Address] = ()) -> Instance | None:
         """Return a random instance by weight; None if there is none beside the few ``skipped`` addresses."""
@@ -42,9 +52,15 @@ class Pool:
         return Pool(each for each in self.instances if address_of(each) not in skipped).choose(rng)
 
     def having(self, metadata: Mapping[str, str] | None) -> Pool:
-        """Return the instances with all these pairs. One index serves all values of the same keys."""
+        """Return the instances with all these pairs. One index serves all values of the same keys.
+
+        Pairs that name a side of the service's share also reach that side while it gets no other calls. Other pairs,
+        such as a zone, must not revive a stopped version.
+        """
         if not metadata:
             return self
+        if self._withheld and self._share and _names_side(metadata, self._share):
+            return self._derive("all", lambda: Pool((*self.instances, *self._withheld))).having(metadata)
         keys = tuple(sorted(metadata))
 
         def build_index() -> dict[tuple[str | None, ...], Pool]:
@@ -64,7 +80,9 @@ class Pool:
         return self._filter(("without", addresses), lambda it: address_of(it) not in addresses) if addresses else self
 
     def _filter(self, key: Hashable, is_wanted: Callable[[Instance], bool]) -> Pool:
-        return self._derive(key, lambda: Pool(filter(is_wanted, self.instances)))
+        return self._derive(
+            key, lambda: Pool(filter(is_wanted, self.instances), self._share, filter(is_wanted, self._withheld))
+        )
 
     def _derive[Value](self, key: Hashable, build: Callable[[], Value]) -> Value:
         found: Value | None = self._derived.get(key)
@@ -89,6 +107,17 @@ class Pool:
 
 
 EMPTY: Final = Pool()
+
+
+def pool_of(service: Service) -> Pool:
+    """Return the usable instances of a service."""
+    return Pool(service.hosts, service.share, service.withheld)
+
+
+def _names_side(metadata: Mapping[str, str], share: Share) -> bool:
+    """Return whether all instances with these pairs are on the same side of a share."""
+    is_other = any(metadata.get(name, value) != value for name, value in share.metadata.items())
+    return is_other or share.matches(metadata)
 
 
 def address_of(instance: Instance) -> Address:

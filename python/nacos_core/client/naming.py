@@ -12,7 +12,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.cache import Cache
-from nacos_core.client.choice import EMPTY, Pool, check_metadata
+from nacos_core.client.choice import EMPTY, Pool, check_metadata, pool_of
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
@@ -77,7 +77,7 @@ class _Subscribed:
         """Return the usable instances of a state. They are scanned once for each state."""
         known = self.pools.get(clusters)
         if known is None or known[0] is not service:
-            known = self.pools[clusters] = service, Pool(service.hosts)
+            known = self.pools[clusters] = service, pool_of(service)
         return known[1]
 
 
@@ -283,7 +283,7 @@ class NamingClient:
         one after its push.
 
         Args:
-            metadata: choose only among instances with all these pairs.
+            metadata: choose only among instances with all these pairs, also if they name a version with a share of 0.
 
         Raises:
             Unreachable, ServerRefused: as ``list``, if the instances are not known yet.
@@ -330,7 +330,7 @@ class NamingClient:
             except AccessDenied:
                 raise
             except ServerRefused:  # a server that limits subscriptions may still answer queries
-                return Pool((await self.list(key[2], group=key[1], clusters=clusters)).hosts)
+                return pool_of(await self.list(key[2], group=key[1], clusters=clusters))
             await self._keep_selected(key, subscribed)
         try:
             if self._session.server is not None:
@@ -604,7 +604,7 @@ class NamingClient:
         is_comparable = known is not None and not known.is_stale and subscribed.connection_number == number
         if known is not None and is_comparable and found.last_ref_time < known.last_ref_time:
             return False  # a newer push arrived earlier (protocol/grpc.md section 5)
-        if found.hosts:
+        if found.hosts or found.withheld:
             subscribed.awaited = None
         elif known is not None and known.hosts and not is_comparable:
             subscribed.awaited = (known, monotonic_seconds() + _RETURN_SECONDS)
@@ -612,7 +612,7 @@ class NamingClient:
         subscribed.pools = {}
         if known is None:
             return True
-        is_changed = (found.hosts, found.is_stale) != (known.hosts, known.is_stale)
+        is_changed = any(getattr(found, it) != getattr(known, it) for it in ("hosts", "share", "withheld", "is_stale"))
         if is_changed:
             for value in subscribed.values:
                 value.notify()
@@ -660,7 +660,8 @@ def _current_service(subscribed: _Subscribed) -> Service:
 def _filter_instances(service: Service, clusters: str, healthy_only: bool) -> Service:
     """Filter a cached service like a server would."""
     wanted = _split_clusters(clusters)
-    hosts = tuple(
-        each for each in service.hosts if (not wanted or each.cluster in wanted) and (each.healthy or not healthy_only)
+    hosts, withheld = (
+        tuple(each for each in part if (not wanted or each.cluster in wanted) and (each.healthy or not healthy_only))
+        for part in (service.hosts, service.withheld)
     )
-    return msgspec.structs.replace(service, clusters=clusters, hosts=hosts)
+    return msgspec.structs.replace(service, clusters=clusters, hosts=hosts, withheld=withheld)

@@ -190,6 +190,7 @@ METHODS: Final = {
     "namespace protect": "namespaces.protect",
     "namespace unprotect": "namespaces.unprotect",
     "naming nearest": "naming.set_nearest",
+    "naming share": "naming.share",
     "role limit": "roles.limit",
     "signing-key retire": "access.retire_key",
     "status": "cluster.overview",

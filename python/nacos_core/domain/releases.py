@@ -29,3 +29,5 @@ REFUSALS_HAVE_DIAGNOSTICS: Final = 9
 CHECKS_IN_THE_LOG: Final = 9
 """Log, snapshots: a write carries the revisions that it was checked against, its request id and its forced codes. A
 publication without them is refused if its configuration has a schema or is encrypted."""
+SHARES: Final = 9
+"""Log, snapshots: a service can have a share, from which the core derives the weights of its lists."""

@@ -43,6 +43,7 @@ def selecting(service: str, metadata: Mapping[str, str] | None) -> Iterator[None
     """Send the calls of a service inside this block only to instances with this metadata, with any library.
 
     The block concerns the current thread or task. Without a matching instance, a call raises ``NoInstance``.
+    Testers reach a version in this way also while its share of the calls is 0.
     """
     token = _selections.set({**_selections.get(), service: check_metadata(metadata)})
     try:
@@ -203,8 +204,11 @@ class Call:
 
     def _choose(self) -> bool:
         """Choose by weight: among instances that are not banned, and of these among the preferred cluster."""
-        wanted = self._pool.having(self._metadata)
-        for pool in (wanted.without(self._bans.current()), wanted):
+        wanted, banned = self._pool.having(self._metadata), self._bans.current()
+        pools = [wanted.without(banned), wanted]
+        if standby := self._pool.standby:
+            pools.insert(1, standby.having(self._metadata).without(banned))
+        for pool in pools:
             for part in (pool.in_clusters(self._balancer._clusters), pool):
                 if (chosen := part.choose(self._balancer._rng, self._tried)) is not None:
                     self._take(chosen)

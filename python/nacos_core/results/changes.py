@@ -7,6 +7,7 @@ import msgspec
 from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.common.meetings import Meeting
 from nacos_core.common.objections import Objection
+from nacos_core.common.shares import Share
 from nacos_core.results.conversions import OptionalTime, Time
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
@@ -65,6 +66,8 @@ class ChangedItem(msgspec.Struct, rename="camel"):
     """The first keys of a changed configuration whose values differ, with secrets masked."""
     keys_count: int | None = None
     """The number of all such keys. Null without the parameter `keys=true`, and if the versions cannot be compared."""
+    share: list[Share | None] | None = None
+    """The share of a service before and after the change."""
 
 
 class ChangeClients(msgspec.Struct, rename="camel"):

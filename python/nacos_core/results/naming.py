@@ -7,6 +7,7 @@ import msgspec
 from nacos_core.common.addresses import join_address
 from nacos_core.common.diagnostics import Diagnostic, pair_warnings, to_diagnostic
 from nacos_core.common.names import Key
+from nacos_core.common.shares import Share
 from nacos_core.common.wording import Message
 from nacos_core.results.conversions import OptionalTime, Time
 
@@ -263,6 +264,27 @@ class UncheckedInstances(msgspec.Struct, rename="camel"):
     """False: a member has not answered, or has too many to name."""
 
 
+class ServiceShare(msgspec.Struct, rename="camel"):
+    """A service with a share."""
+
+    namespace: str = msgspec.field(name="namespaceId")
+    group: str = msgspec.field(name="groupName")
+    service: str = msgspec.field(name="serviceName")
+    share: Share
+
+
+class UnmetShare(ServiceShare, rename="camel"):
+    """A share of which one side has no instance that can serve, so that the other side gets all calls."""
+
+    lacks_matching: bool
+    """That side is the one with the metadata."""
+
+    def explain(self) -> str:
+        """Return which side is missing, and the effect."""
+        side = "with" if self.lacks_matching else "without"
+        return f"no instance {side} {self.share.pairs} can serve, so the others get all calls"
+
+
 class Attention(msgspec.Struct, rename="camel"):
     """The services that need attention: the worst first, then the newest."""
 
@@ -272,6 +294,7 @@ class Attention(msgspec.Struct, rename="camel"):
     large_lists: list[LargeList] = []
     small_losses: list[TroubledService] = []
     """Services that are well, although failed instances were not replaced."""
+    unmet_shares: list[UnmetShare] = []
 
 
 class InstanceWeight(msgspec.Struct, frozen=True, rename="camel"):
@@ -288,11 +311,17 @@ class InstanceWeight(msgspec.Struct, frozen=True, rename="camel"):
     is_up: bool
     """The instance is healthy and enabled."""
     percent: float
-    """Its share of the calls."""
+    """Its part of the weights. Only callers that choose by weight give it this part of their calls."""
     metadata: dict[str, str]
+    is_withheld: bool = False
+    """The share of its service gives it no calls, so it is not in the lists."""
 
 
-class Weights(msgspec.Struct, frozen=True):
-    """The weights of the instances of a service."""
+class Weights(msgspec.Struct, frozen=True, rename="camel"):
+    """The weights of the instances of a service, and its share."""
 
     instances: list[InstanceWeight]
+    share: Share | None = None
+    unmet: UnmetShare | None = None
+    dubbo_bypasses: list[str] = []
+    """The other services through which Dubbo's consumers find the same providers, and which lack this share."""

@@ -6,7 +6,7 @@ from nacos_core.common.diagnostics import Diagnostic
 from nacos_core.results.access import ClientLogin
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.config import DeliverySummary, StaleClient
-from nacos_core.results.naming import TroubledService, UncheckedInstance
+from nacos_core.results.naming import TroubledService, UncheckedInstance, UnmetShare
 
 
 class Overview(msgspec.Struct, rename="camel"):
@@ -34,10 +34,12 @@ class Overview(msgspec.Struct, rename="camel"):
     """Services that still serve well, although failed instances were not replaced. That is no trouble."""
     violations: list[Diagnostic] = []
     """Stored contents that violate their schema."""
+    unmet_shares: list[UnmetShare] = []
+    """Services in which one version gets all calls, because the other one cannot serve."""
 
     @property
     def is_well(self) -> bool:
         """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
         is_stale = any(each.is_trouble for each in self.stale_clients)
         found = self.troubles, self.services, self.rejections, self.ended_logins, self.unchecked_instances, self.unknown
-        return not (is_stale or self.violations or any(found))
+        return not (is_stale or self.violations or self.unmet_shares or any(found))

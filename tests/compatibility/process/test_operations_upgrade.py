@@ -11,6 +11,7 @@ from compatibility.process.test_rolling_upgrade import RELEASED, WITHIN_S, gauge
 from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
 from support.patience import wait_until
 from support.reviews import User
+from support.wire.client import call_http
 
 
 def after(days):
@@ -43,6 +44,32 @@ def operate(client):
     gray.start("b", "2", percent=5)
     gray.start("b", None, percent=50)
     gray.promote("b", at=after(1))
+
+
+def test_share_waits_for_the_end_of_the_upgrade_and_old_weights_stay(cluster_of):
+    cluster = cluster_of()
+    node, *others = start(cluster, *[RELEASED] * 3)
+    with nacos_core.connect(node.address, request_timeout_seconds=WITHIN_S) as client:
+
+        def list_weights():
+            return [each.weight for each in client.naming.weights("shop").instances]
+
+        for port, version in enumerate("12", 1):
+            client.naming.register("shop", "10.0.0.1", port, metadata={"version": version}, ephemeral=False)
+        form = {"serviceName": "shop", "percent": 10, "metadata": "version=2"}
+        assert call_http(node.port, "PUT", "/nacos/v3/admin/ns/weights", form=form).status == 200
+        restart(node, sys.executable)
+        with pytest.raises(nacos_core.ServerRefused, match="finish"):
+            client.naming.share("shop", 0, {"version": "2"})
+        for each in others:
+            restart(each, sys.executable)
+        cluster.leader()
+        client.cluster.finish_upgrade()
+        assert list_weights() == [9, 1]
+        client.naming.share("shop", 0, {"version": "2"})
+        assert list_weights() == [9, 0]
+        client.naming.reset_weights("shop")
+        assert list_weights() == [1, 1]
 
 
 def test_released_operations_work_before_the_upgrade_is_finished(cluster_of):

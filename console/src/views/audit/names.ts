@@ -92,6 +92,7 @@ export const ACTIONS: Record<string, Name> = {
   "access.release": "accessRelease",
   "lock.release": "lockRelease",
   "nearest.set": "nearestSet",
+  "share.set": "shareSet",
   "service.dismiss": "serviceDismiss",
   "switch.set": "switchSet",
   "logger.set": "loggerSet",

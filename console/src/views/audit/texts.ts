@@ -97,6 +97,7 @@ export const t = textsOf({
   serviceDismiss: ["Dismissed a service", "忽略服务异常"],
   serviceUpdate: ["Change service", "修改服务"],
   sessionEnd: ["Logout", "退出登录"],
+  shareSet: ["Set the share of a version", "设置版本的流量比例"],
   sitePromote: ["Promote site", "提升站点"],
   snapshot: ["Take snapshot", "创建快照"],
   nearestSet: ["Set nearest first", "设置就近优先"],

@@ -13,6 +13,7 @@ import { Patch } from "../review/request";
 import { VALUE } from "../values/values";
 import { CHANGE, type Change, type Item, keyOfItem } from "./changes";
 import { ChangedKeys } from "./keys";
+import { describeShare } from "../services/share";
 import { t } from "./texts";
 
 /** Further differences are loaded when the user opens them. */
@@ -130,7 +131,7 @@ function Value({ change, item: { namespaceId, name, operation } }: { change: Cha
   );
 }
 
-function Instance({ item: { namespaceId: namespace, groupName: group, name, instance } }: { item: Item }) {
+function Instance({ item: { namespaceId: namespace, groupName: group, name, instance, share } }: { item: Item }) {
   const word = (value: boolean | number | null) =>
     value === null ? t("asRegistered") : typeof value === "number" ? String(value) : t(value ? "online" : "offline");
   const facts: Fact[] | null = instance && [
@@ -141,7 +142,7 @@ function Instance({ item: { namespaceId: namespace, groupName: group, name, inst
   ];
   return (
     <>
-      <Facts lines={facts ?? []} />
+      <Facts lines={facts ?? [[t("share"), share?.map(describeShare).join(" → ")]]} />
       <a href={href("service", { namespace, group, name })}>{t("service")}</a>
     </>
   );

@@ -88,6 +88,7 @@ export const t = textsOf({
   scheduled: ["Scheduled", "已排期"],
   secret: ["This value is a secret, so its texts are not shown.", "此变量是敏感值，不显示其内容。"],
   service: ["Show the service", "查看服务"],
+  share: ["Share of the calls", "流量比例"],
   show: ["Show", "显示"],
   showClients: ["Show clients", "查看客户端"],
   silentCount: ["{count} {member does|members do} not report", "{count} 个节点未响应"],

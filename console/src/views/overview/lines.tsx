@@ -11,6 +11,7 @@ import { type Change, hrefOf, namesOf } from "../changes/changes";
 import { State } from "../changes/tags";
 import { translateReason } from "../rollouts/reasons";
 import { ConditionTag, describeLoss, DismissButton, type Troubled } from "../services/condition";
+import { describeShare, describeUnmet, type Weights } from "../services/share";
 import { describeReason } from "../timeline/words";
 import { t } from "./texts";
 
@@ -94,6 +95,20 @@ export function ServiceLine({ service, reload }: { service: Troubled; reload: ()
       ]}
       timeMs={service.time}
       action={<DismissButton service={service} onDone={reload} />}
+    />
+  );
+}
+
+export function ShareLine({ unmet }: { unmet: NonNullable<Weights["unmet"]> }) {
+  const { namespaceId, groupName, serviceName, share } = unmet;
+  return (
+    <Line
+      name={serviceName}
+      link={href("service", { namespace: namespaceId, group: groupName, name: serviceName })}
+      tag={<span class="tag warn">{describeShare(share)}</span>}
+      namespaces={[namespaceId]}
+      group={groupName}
+      facts={[describeUnmet(unmet)]}
     />
   );
 }

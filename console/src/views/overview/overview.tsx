@@ -11,12 +11,12 @@ import { useLosses } from "../changes/losses";
 import { ChangeRows } from "../changes/rows";
 import { isFailure } from "../timeline/words";
 import { Connect } from "./connect";
-import { Lines, LoginLine, RejectionLine, RequestLine, RolloutLine, ServiceLine, StaleLine, TroubleLine, UncheckedLine, ViolationLine, WarningLine } from "./lines";
+import { Lines, LoginLine, RejectionLine, RequestLine, RolloutLine, ServiceLine, ShareLine, StaleLine, TroubleLine, UncheckedLine, ViolationLine, WarningLine } from "./lines";
 import { useChanges, useEndedLogins, useIsUnused, useKeys, useRejections, useRequests, useServices, useUncheckedInstances, useViolations } from "./parts";
 import { t } from "./texts";
 
 interface Part {
-  name: "cluster" | "services" | "instances" | "losses" | "rejections" | "violations" | "clients" | "warnings" | "waiting";
+  name: "cluster" | "shares" | "services" | "instances" | "losses" | "rejections" | "violations" | "clients" | "warnings" | "waiting";
   sources: readonly Loaded<unknown>[];
   lines: readonly ComponentChildren[];
   /** Why lines may be missing, apart from failed requests. */
@@ -47,6 +47,7 @@ export default function Overview() {
       lines: services.data?.services.map((each) => <ServiceLine service={each} reload={services.reload} />) ?? [],
       gap: services.data && (describeSilent(services.data.missingMembers) || describeRest(services.data.totalCount, services.data.services)),
     },
+    { name: "shares", sources: [], lines: services.data?.unmetShares?.map((each) => <ShareLine unmet={each} />) ?? [] },
     {
       name: "losses",
       sources: [],

@@ -50,6 +50,7 @@ export const t = textsOf({
   rejections: ["Rejected configurations", "被拒绝的配置"],
   rest: ["{count} more {is|are} not listed.", "另有 {count} 项未列出。"],
   services: ["Services in trouble", "异常的服务"],
+  shares: ["Shares that are not met", "未能满足的流量比例"],
   showAll: ["Show all {count}", "显示全部 {count} 项"],
   showFewer: ["Show fewer", "收起"],
   silentMembers: [

@@ -1,14 +1,14 @@
-/** Whether instances get requests. A healthy instance gets none while it is offline or has the weight 0. */
+/** Whether instances get requests. A healthy instance gets none while it is offline, has the weight 0, or is withheld by a share. */
 
 import { api } from "../../api/client";
 import { useData } from "../../components/data";
 import { t } from "./texts";
 import type { Instance, ServiceKey } from "./types";
 
-type State = Pick<Instance, "enabled" | "healthy" | "weight">;
+type State = Pick<Instance, "enabled" | "healthy" | "weight" | "isWithheld">;
 
-export function isServing({ enabled, healthy, weight }: State): boolean {
-  return enabled && healthy && weight > 0;
+export function isServing({ enabled, healthy, weight, isWithheld }: State): boolean {
+  return enabled && healthy && weight > 0 && !isWithheld;
 }
 
 /** Return how many instances serve. Those of an unreachable site get requests only if no other one serves. */
@@ -34,6 +34,7 @@ export function StateTag({ instance, whyUnchecked }: { instance: State & Pick<In
   if (instance.unreachable) return <span class="tag warn">{t("unreachable")}</span>;
   if (!instance.enabled) return <span class="tag bad">{t(instance.metadata["preserved.drained"] ? "drained" : "off")}</span>;
   if (!instance.healthy) return <span class="tag bad">{t("unhealthy")}</span>;
+  if (instance.isWithheld && instance.weight) return <span class="tag" title={t("withheldHelp")}>{t("withheld")}</span>;
   if (!isServing(instance)) return <span class="tag bad">{t("weightless")}</span>;
   if (whyUnchecked) return <span class="tag warn" title={whyUnchecked}>{t("unchecked")}</span>;
   return <span class="tag good">{t("serving")}</span>;

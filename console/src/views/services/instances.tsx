@@ -2,9 +2,8 @@
 
 import { useMemo } from "preact/hooks";
 import { address, href, queryValue, setQuery } from "../../address";
-import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
-import { Empty, useData } from "../../components/data";
+import { Empty } from "../../components/data";
 import { toast, toastError } from "../../components/dialog";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -16,6 +15,7 @@ import { removeInstances, switchInstances } from "./changes";
 import { isServing, StateTag, useWhyUnchecked } from "./health";
 import { InstancePanel } from "./instance";
 import { metadataLine } from "./metadata";
+import type { Weights } from "./share";
 import { t } from "./texts";
 import { addressOf, type Instance, isRemovable, keyOf, type ServiceKey } from "./types";
 
@@ -40,10 +40,11 @@ const STATES: Record<string, (instance: Instance) => boolean> = {
 interface Props {
   serviceKey: ServiceKey;
   instances: readonly Instance[];
+  weights: Weights | undefined;
   reload: () => void;
 }
 
-export function InstanceTable({ serviceKey, instances, reload }: Props) {
+export function InstanceTable({ serviceKey, instances, weights, reload }: Props) {
   const [part, state, opened] = [queryValue("search"), queryValue("state"), queryValue("instance")];
   const known = useMemo(
     () =>
@@ -60,7 +61,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   const rows = useLocalRows(found, valueOf, `${part}\n${state}\n`);
   const selection = useSelection<Instance>();
   const whyUnchecked = useWhyUnchecked(serviceKey, instances);
-  const registered = useRegisteredWeights(serviceKey, instances);
+  const registered = new Map(weights?.instances.filter((each) => each.isSet).map((each) => [`${addressOf(each)}/${each.cluster}`, each.registeredWeight]));
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
   const openedInstance = opened ? instances.find((each) => keyOf(each) === opened) : undefined;
   const mayWrite = may("w", "naming");
@@ -129,12 +130,6 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   );
 }
 
-/** Return the registered weights of the instances whose weight an operator has set, by key and current weight. */
-function useRegisteredWeights(key: ServiceKey, instances: readonly Instance[]): ReadonlyMap<string, number> {
-  const found = useData((signal) => api.get("/nacos/v3/console/ns/weights", { ...key, onlySet: true }, signal), [instances]);
-  return new Map(found.data?.instances.map((each) => [`${addressOf(each)}/${each.cluster} ${each.weight}`, each.registeredWeight]));
-}
-
 function Weight({ weight, registered }: { weight: number; registered: number | undefined }) {
   if (registered === undefined) return <>{weight}</>;
   return (
@@ -177,7 +172,7 @@ function columnsOf(
       name: "weight",
       title: t("weight"),
       width: registered.size ? "136px" : "84px",
-      cell: (row) => <Weight weight={row.weight} registered={registered.get(`${keyOf(row)} ${row.weight}`)} />,
+      cell: (row) => <Weight weight={row.weight} registered={registered.get(keyOf(row))} />,
       isRight: true,
       isSortable: true,
       isOptional: true,

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { href, namespace, open, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { Empty } from "../../components/data";
+import { Empty, useData } from "../../components/data";
 import { EmptyNamespace } from "../../components/elsewhere";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -15,6 +15,7 @@ import { ConditionTag } from "./condition";
 import { ServiceForm } from "./form";
 import { ServingTag } from "./health";
 import { NearestButton } from "./nearest";
+import { describeShare, SHARES } from "./share";
 import { t } from "./texts";
 
 type Service = Data<"/nacos/v3/console/ns/service/overview">["serviceList"][number];
@@ -44,6 +45,7 @@ export default function ServiceList() {
     [where, name, group, state],
     { refreshSeconds: REFRESH_SECONDS },
   );
+  const shares = useData((signal) => api.get(SHARES, { namespaceId: where }, signal), [where], { refreshSeconds: REFRESH_SECONDS }).data;
   const filter = (key: string) => (value: string) => setQuery({ [key]: value, at: undefined });
   const create = () => setIsCreating(true);
 
@@ -78,7 +80,7 @@ export default function ServiceList() {
       </Filters>
       <Table
         label={t("services")}
-        columns={columns()}
+        columns={columns(shares)}
         rows={rows}
         rowKey={(row) => `${row.groupName}\n${row.name}`}
         rowHref={(row) => href("service", { group: row.groupName, name: row.name })}
@@ -106,7 +108,9 @@ export default function ServiceList() {
   );
 }
 
-function columns(): Column<Service>[] {
+function columns(shares: Data<typeof SHARES> = []): Column<Service>[] {
+  const shareOf = (row: Service) => shares.find((each) => each.groupName === row.groupName && each.serviceName === row.name)?.share;
+  const share: Column<Service> = { name: "share", title: t("share"), width: "minmax(120px, 1.5fr)", cell: (row) => shareOf(row) && describeShare(shareOf(row)), isOptional: true };
   return [
     { name: "name", title: t("name"), width: "minmax(130px, 3fr)", cell: (row) => row.name },
     { name: "group", title: t("group"), width: "minmax(90px, 1.5fr)", cell: (row) => row.groupName, isOptional: true },
@@ -125,6 +129,7 @@ function columns(): Column<Service>[] {
         </>
       ),
     },
+    ...(shares.length ? [share] : []),
     { name: "instances", title: t("instances"), width: "84px", cell: (row) => row.ipCount.toLocaleString(), isRight: true, isOptional: true },
     { name: "clusters", title: t("clusters"), width: "84px", cell: (row) => row.clusterCount, isRight: true, isOptional: true },
   ];

@@ -1,6 +1,6 @@
 /** The page of one service: its instances, timeline, configurations, map, clusters and subscribers. It stays current. */
 
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { ApiError, api } from "../../api/client";
 import { checked } from "../../api/shapes";
@@ -22,9 +22,10 @@ import { countServing, ServingTag } from "./health";
 import { InstanceTable } from "./instances";
 import { NearestButton } from "./nearest";
 import { RegisterForm } from "./register";
+import { loadWeights, ShareButton, ShareNotices } from "./share";
 import { SubscriberTable } from "./subscribers";
 import { t } from "./texts";
-import { areInstances, type Instance, type ServiceKey } from "./types";
+import { addressOf, areInstances, type Instance, keyOf, type ServiceKey } from "./types";
 
 const DETAIL_SECONDS = 10;
 const INSTANCES_SECONDS = 3;
@@ -105,7 +106,13 @@ interface ServiceProps {
   reload: () => void;
 }
 
-function Service({ service, serviceKey, instances, reload }: ServiceProps) {
+function Service({ service, serviceKey, instances: stored, reload }: ServiceProps) {
+  const found = useData((signal) => loadWeights(serviceKey, signal), [stored], { refreshSeconds: DETAIL_SECONDS });
+  const weights = found.data;
+  const instances = useMemo(() => {
+    const withheld = new Set(weights?.instances.filter((each) => each.isWithheld).map((each) => `${addressOf(each)}/${each.cluster}`));
+    return withheld.size ? stored.map((each) => ({ ...each, isWithheld: withheld.has(keyOf(each)) })) : stored;
+  }, [stored, weights]);
   const [shown, setShown] = useState<"settings" | "register">();
   const servingCount = countServing(instances);
   const online = instances.filter((each) => each.enabled); // clients never get the others
@@ -140,6 +147,7 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
         <span class="muted">{groupName}</span>
         <Tags serviceKey={serviceKey} count={service && instances.length} servingCount={servingCount} />
         <span class="space" />
+        {weights && <ShareButton serviceKey={serviceKey} share={weights.share} onSaved={found.reload} />}
         <NearestButton scope={serviceKey} />
         {mayWrite && service && (
           <>
@@ -156,8 +164,9 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
         )}
       </header>
       {isProtected && <p class="notice">{t("protectedNow", { percent: Math.round(threshold * 100) })}</p>}
+      {weights && <ShareNotices weights={weights} />}
       <Tabs label={t("parts")} tabs={tabs} />
-      {tab === "instances" && <InstanceTable serviceKey={serviceKey} instances={instances} reload={reload} />}
+      {tab === "instances" && <InstanceTable serviceKey={serviceKey} instances={instances} weights={weights} reload={reload} />}
       {tab === "timeline" && <Timeline serviceKey={serviceKey} instances={instances} />}
       {tab === "configs" && <ConfigTable serviceKey={serviceKey} />}
       {tab === "map" && <Lazy load={loadMap} props={{ serviceKey }} />}

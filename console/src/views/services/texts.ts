@@ -117,6 +117,34 @@ export const t = textsOf({
     "This service takes only ephemeral instances, so this one gets the metadata enableClientBeat=true: it stays without heartbeats, also after a restart, until someone removes it. Nothing checks it, so clients get it even if nothing listens on its port.",
     "此服务只接受临时实例，因此该实例会带有元数据 enableClientBeat=true：即使没有心跳或节点重启，它也会一直保留，直到被删除。它没有健康检查，即使端口上没有程序监听，客户端也会获取到它。",
   ],
+  removeShare: ["Remove the share of {name}?", "删除 {name} 的流量比例？"],
+  removeShareText: [
+    "All its instances get calls by their own weights again, also those of a stopped version.",
+    "所有实例将重新按各自的权重接收调用，包括已停止的版本。",
+  ],
+  share: ["Share of the calls", "流量比例"],
+  shareBypassed: [
+    "This share does not hold for Dubbo consumers that read {names}. Set it there too.",
+    "该比例对订阅 {names} 的 Dubbo 消费者不生效，请在这些服务上也进行设置。",
+  ],
+  shareCallers: [
+    "A share between 0 and 100 does not hold for callers that ignore weights, such as Spring Cloud's default load balancer, or that keep to one of several clusters.",
+    "0 到 100 之间的比例对忽略权重的调用方（例如 Spring Cloud 的默认负载均衡器）以及只调用多个集群之一的调用方不生效。",
+  ],
+  shareIs: ["Share: {share}", "流量比例：{share}"],
+  shareLacksMatching: ["No instance with {pairs} can serve, so the others get all calls.", "没有带 {pairs} 的可用实例，因此全部调用都由其他实例承担。"],
+  shareLacksOthers: [
+    "No instance without {pairs} can serve, so those with it get all calls.",
+    "没有不带 {pairs} 的可用实例，因此全部调用都由带有它的实例承担。",
+  ],
+  shareMetadataHelp: ["One name=value per line, such as version=2.", "每行一个 name=value，例如 version=2。"],
+  shareNone: ["none", "未设置"],
+  shareOf: ["{percent}% for {pairs}", "{pairs} 占 {percent}%"],
+  sharePercent: ["Percent", "百分比"],
+  shareText: [
+    "The instances with this metadata get this share of the calls, also those that start later. 0 stops them for every caller.",
+    "带有这些元数据的实例获得该比例的调用，之后启动的实例同样适用。设为 0 则所有调用方都不再调用它们。",
+  ],
   staying: ["Until removed", "保留至删除"],
   remove: ["Remove", "删除"],
   removed: ["{name} is removed", "{name} 已删除"],
@@ -217,6 +245,11 @@ export const t = textsOf({
   whyStale: [
     "The node of its client is gone. The instance is kept as long as this node does not see a majority of the cluster.",
     "客户端所在的节点已不可用。在本节点看到集群多数成员之前，实例会保留。",
+  ],
+  withheld: ["Withheld", "不分流量"],
+  withheldHelp: [
+    "The share of the service gives this instance no calls, so callers do not see it.",
+    "按照服务的流量比例，该实例不接收调用，因此调用方看不到它。",
   ],
   withInstances: ["With instances", "有实例"],
 });

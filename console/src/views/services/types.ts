@@ -22,6 +22,8 @@ export interface Instance {
   site?: string | null | undefined;
   /** The member of its client does not answer. */
   unreachable?: boolean | null | undefined;
+  /** The share of its service gives it no calls. */
+  isWithheld?: boolean | null | undefined;
 }
 
 export const areInstances = listOf(
@@ -36,6 +38,7 @@ export const areInstances = listOf(
     metadata: mapOf(isText),
     site: optional(isText),
     unreachable: optional(isFlag),
+    isWithheld: optional(isFlag),
   }),
 );
 

@@ -82,11 +82,13 @@ export const t = textsOf({
   registered: ["Registered", "已注册"],
   rolloutBegan: ["a rollout of {name} began", "{name} 开始分批发布"],
   seconds: ["{count} s", "{count} 秒"],
+  shareZero: ["Stopped by a share of 0%", "已被 0% 的流量比例停止"],
   start: ["Events before {time} may be missing.", "{time} 之前的事件可能缺失。"],
   timelineOf: ["Timeline of {name}", "{name} 的时间线"],
   underSecond: ["under 1 s", "不到 1 秒"],
   unhealthy: ["Unhealthy", "不健康"],
   unknown: ["Unknown", "未知"],
+  weightZero: ["All healthy instances have weight 0", "所有健康实例的权重均为 0"],
   zoom: ["Zoom in", "放大查看"],
   zoomed: ["Around the change", "变更前后"],
 });

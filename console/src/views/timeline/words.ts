@@ -34,6 +34,8 @@ const REASONS: Record<string, Name> = {
   "drained": "drained",
   "member-lost": "memberLost",
   "member-returned": "memberReturned",
+  "weight-0": "weightZero",
+  "share-0": "shareZero",
 };
 
 /** The details of refused heartbeats and of failed checks. */

@@ -54,6 +54,8 @@ def describe_change(change: ChangeRow) -> str:
 def describe_item(item: ChangedItem) -> str:
     """Return what a change does to one item."""
     action, instance = _ACTIONS[item.operation], item.instance
+    if item.share:
+        return f"{action} the share of {item.name}: {' -> '.join(str(each or 'none') for each in item.share)}"
     if item.gray_name and instance is None:
         return f"{action} gray release {item.gray_name} of {item.name}"
     if instance is None:

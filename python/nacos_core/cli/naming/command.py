@@ -19,6 +19,7 @@ from nacos_core.cli.shared.remote import explain_missing_namespace, in_group, re
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.errors import ClientError
 from nacos_core.common.addresses import join_address
+from nacos_core.common.wording import action
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient, Instance, Service
@@ -108,12 +109,18 @@ def list_services(
     if service is None:
         names = list(client.naming.names(group=group))
         out.result(names, *names)
+        with suppress(ClientError):  # Nacos, or a server of an earlier release
+            for each in client.naming.shares() if client.places.is_own_server() else ():
+                if each.group == group:
+                    out.note(f"{each.service} has a share: {each.share}")
         if not names:
             require_namespace(client)
         return
 
     found = client.naming.list(service, group=group, clusters=clusters, healthy_only=healthy)
-    exists = found.hosts or found.is_stale or service in client.naming.names(group=group)
+    exists = found.hosts or found.withheld or found.is_stale or service in client.naming.names(group=group)
+    if not healthy:
+        found = msgspec.structs.replace(found, hosts=found.hosts + found.withheld)
     if exists and not found.is_stale and not healthy:
         try:
             hosts = _by_place(*found.hosts, *client.naming.stored(service, group=group, clusters=clusters))
@@ -130,6 +137,8 @@ def list_services(
             weights = client.naming.weights(service, group=group).instances
             weighted = {(it.ip, it.port, it.cluster) for it in weights if it.is_set}
     _print_service(out, found, unchecked, weighted)
+    if found.share:
+        out.note(t"{service} has a share: {str(found.share)}. {action('naming share', service)} shows its weights")
     if not exists:
         require_namespace(client)
         raise nacos_core.NotFound(f"there is no service {service} in group {group} of namespace {client.namespace}")
@@ -233,13 +242,14 @@ def _print_service(
     _warn_if_stale(out, service)
     hosts = sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster))
     sites = [getattr(each, "site", "") for each in hosts]
-    has_sites, rows = any(sites), []
+    has_sites, rows, withheld = any(sites), [], _by_place(*service.withheld)
     for each, site in zip(hosts, sites, strict=True):
         *first, metadata = _row(each)
         state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
         state = state or ("unchecked" if (each.ip, each.port, each.cluster) in unchecked else "")
-        if (each.ip, each.port, each.cluster) in weighted:
-            state = f"{state},weight-set".lstrip(",")
+        for mark, places in (("withheld", withheld), ("weight-set", weighted)):
+            if (each.ip, each.port, each.cluster) in places:
+                state = f"{state},{mark}".lstrip(",")
         # Scripts split rows at spaces, so the state must never take the place of empty metadata.
         rows.append((*first, *[site or "-"] * has_sites, metadata or ("-" if state else ""), state))
     out.result(service)

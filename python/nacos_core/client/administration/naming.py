@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from nacos_core.client.administration.terms import Change, submittable
+from nacos_core.client.administration.terms import Change, Force, submittable
 from nacos_core.client.choice import check_metadata
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
@@ -19,9 +19,10 @@ from nacos_core.common.wording import Parameter
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
+from nacos_core.results.naming import ServiceShare, Weights
 
 if TYPE_CHECKING:
-    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances, Weights
+    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000
@@ -132,31 +133,40 @@ class Services(NamingClient):
         return remote.conclude(None)
 
     async def weights(self, service: str, *, group: str = DEFAULT_GROUP) -> Weights:
-        """Return the weight of each instance, whether an operator has set it, and its share of the calls."""
-        from nacos_core.results.naming import Weights
-
+        """Return the share of a service, and for each instance its weight and whether an operator has set it."""
         return await self._session.remote.get(f"{_PATH}/weights", Weights, **self._name(service, group))
+
+    @one_page
+    async def shares(self) -> Sequence[ServiceShare]:
+        """Iterate over the shares of the namespace, also those of services without instances."""
+        return await self._session.remote.get(f"{_PATH}/shares", list[ServiceShare], namespaceId=self._namespace)
 
     @submittable
     async def share(
-        self, service: str, percent: float, metadata: Mapping[str, str], *, group: str = DEFAULT_GROUP
+        self,
+        service: str,
+        percent: float,
+        metadata: Mapping[str, str],
+        *,
+        group: str = DEFAULT_GROUP,
+        force: Force = False,
     ) -> Change[None]:
-        """Set the weights so that the instances with this metadata get ``percent`` of the calls (guides/canary.md).
+        """Give the instances with this metadata ``percent`` of the calls, also those that start later.
 
-        The weights do not follow instances that come or go later.
+        This replaces an earlier share of the service, which need not exist yet. 0 and 100 hold for every caller, and
+        other percentages for callers that choose by weight (guides/canary.md).
 
         Raises:
-            NotFound: the service has no instances.
-            ServerRefused: no healthy instance can take this share, or the rest.
+            Objected: 0 would stop the only instances that serve.
         """
         pairs = msgspec.json.encode(check_metadata(metadata)).decode()
-        remote = self._session.remote.on({})
-        await remote.send("PUT", f"{_PATH}/weights", **self._name(service, group), percent=percent, metadata=pairs)
+        remote = self._session.remote.on({"force": force})
+        await remote.send("PUT", f"{_PATH}/shares", **self._name(service, group), percent=percent, metadata=pairs)
         return remote.conclude(None)
 
     @submittable
     async def reset_weights(self, service: str, *, group: str = DEFAULT_GROUP) -> Change[None]:
-        """Give all instances their registered weights again, unless the service would then get no calls."""
+        """Remove the share. Give all instances their registered weights again, unless none would then get calls."""
         remote = self._session.remote.on({})
         await remote.send("DELETE", f"{_PATH}/weights", **self._name(service, group))
         return remote.conclude(None)
@@ -259,8 +269,12 @@ class Services(NamingClient):
 
     async def _list_serving(self, key: Key) -> set[tuple[str, int]]:
         name = {"namespaceId": key[0], "groupName": key[1], "serviceName": key[2]}
-        found = await self._session.remote.get(f"{_PATH}/instance/list", list[Instance], **name)
-        return {(each.ip, each.port) for each in found if each.healthy and each.enabled and each.weight > 0}
+        found = await self._session.remote.get(f"{_PATH}/weights", Weights, **name)
+        has_standby = found.share is not None and found.share.percent > 0
+        serving = (
+            it for it in found.instances if it.weight or (has_standby and it.is_withheld and it.registered_weight)
+        )
+        return {(each.ip, each.port) for each in serving if each.is_up}
 
     async def undrain(
         self, ip: str, port: int, *, service: str | None = None, group: str | None = None, namespace: str | None = None

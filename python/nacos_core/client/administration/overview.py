@@ -51,6 +51,7 @@ async def _add_services(remote: Remote, namespace: str, overview: Overview) -> N
     found = await remote.get("/nacos/v3/console/ns/attention", Attention)
     overview.services = [each for each in found.services if namespace in ("", each.namespace)]
     overview.small_losses = [each for each in found.small_losses if namespace in ("", each.namespace)]
+    overview.unmet_shares = [each for each in found.unmet_shares if namespace in ("", each.namespace)]
     large = [each.text for each in found.large_lists if namespace in ("", each.namespace)]
     overview.troubles += [text for text in large if text not in overview.troubles]
     if found.missing_members:

@@ -4,6 +4,7 @@ from ipaddress import ip_address
 
 import msgspec
 
+from nacos_core.common.shares import Share
 from nacos_core.errors import InvalidParameter
 
 DEFAULT_CLUSTER = "DEFAULT"
@@ -46,6 +47,10 @@ class Service(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """Time of the last change in milliseconds. It increases with every change."""
     is_stale: bool = False
     """A client got no response and returned its cached version. Always False for a service of ``node.naming``."""
+    share: Share | None = None
+    """The rule from which the weights of ``hosts`` are derived. Only the client of this package gets it."""
+    withheld: tuple[Instance, ...] = ()
+    """The instances to which ``share`` gives no calls. They are not among ``hosts``."""
 
     def __repr__(self) -> str:
         return f"{short_repr(self, 'name', 'group', 'is_stale')[:-1]}, hosts=<{len(self.hosts)} instances>)"

@@ -59,6 +59,8 @@ class Facts(msgspec.Struct):
     listed_count: int = 0
     unhealthy_count: int = 0
     """Of the enabled instances."""
+    idle_reason: str = ""
+    """Why healthy, enabled instances get no calls, if there are any: ``weight-0`` or ``share-0``."""
     has_subscribers: bool = False
     """Needed only if no instance serves."""
 
@@ -73,6 +75,8 @@ def assess(stored: Condition, facts: Facts, now_ms: int) -> Condition:
     lost_count = min(found.lost_count, max(0, found.expected_count - facts.serving_count))
     if lost_count != found.lost_count:
         found = replace(found, lost_count=lost_count, counted_ms=max(found.counted_ms, facts.last_event_ms))
+    if facts.idle_reason and not facts.serving_count and found.departed_ms >= found.dismissed_ms:
+        return replace(found, state="down", reason=facts.idle_reason)
     if found.lost_count * 3 > found.expected_count:
         return replace(found, state="degraded" if facts.serving_count else "down")
     if not facts.serving_count:

@@ -9,7 +9,7 @@ from typing import Final
 import trio
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, conditions, instance_log
+from nacos_core.features.naming import commands, conditions, instance_log, shares
 from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
     admission,
@@ -149,8 +149,15 @@ FEATURE: Final = Feature(
         lambda state: ClusterSwitches(state.hub),
         lambda state: nearest_rules.Minimums(state.hub),
         lambda state: conditions.Conditions(),
+        lambda state: shares.Shares(state.hub),
     ],
-    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest_rules.COMMANDS, *conditions.COMMANDS),
+    commands=(
+        *commands.COMMANDS,
+        *instance_log.COMMANDS,
+        *nearest_rules.COMMANDS,
+        *conditions.COMMANDS,
+        *shares.COMMANDS,
+    ),
     endpoints=[
         registration,
         services,

@@ -1,6 +1,6 @@
 """The commands that record changes of instances by operators, or take them back."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -21,6 +21,7 @@ from nacos_core.features.naming.changes import (
     write_change,
 )
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, change_metadata
+from nacos_core.features.naming.shares import ShareEdit
 from nacos_core.replication.commands import (
     Command,
     Incomplete,
@@ -76,9 +77,14 @@ class InstanceEdit(msgspec.Struct, frozen=True, array_like=True):
         return self.after is not None and self.after != _read_overrides(naming, service, self.name)
 
 
-def read_edits(items: InstanceItems) -> list[InstanceEdit]:
+def read_edits(items: InstanceItems) -> list[InstanceEdit] | ShareEdit:
     """Return the edits in the record of a change."""
-    return msgspec.msgpack.decode(items.edits, type=list[InstanceEdit])
+    return _read_edits(items.edits)
+
+
+_read_edits: Final[Callable[[bytes], list[InstanceEdit] | ShareEdit]] = msgspec.msgpack.Decoder(
+    list[InstanceEdit] | ShareEdit
+).decode
 
 
 class _ByOperator(Command, frozen=True):

@@ -1,66 +1,130 @@
-"""The weights that give some instances of a service a share of the calls.
+"""The shares of services: which part of the calls the instances with some metadata get (docs/guides/canary.md).
 
-They are whole numbers, because the Go client drops fractions. They are as small as possible, because an instance that
-arrives later has only its registered weight, which is usually 1.
+Only the rule is stored here. The core derives the weights of each list from it (``registry/share.rs``). The rules are
+stored apart from the metadata of services, which is deleted soon after the last instance has left: a stopped version
+must stay stopped when its pods return.
 """
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final, override
 
-from nacos_core.errors import InvalidParameter
-from nacos_core.results.naming import InstanceWeight
+import msgspec
 
-_WEIGHT_MAX: Final = 10_000
-_SHARE_ERROR_MAX: Final = 0.02
-"""Relative to the smaller of both shares: 10 % may become 9.8 to 10.2 %."""
-_RATIO_ERROR_MAX: Final = 0.1
-"""Of the weight of one instance."""
-_SCALES_COUNT_MAX: Final = 100
+from nacos_core.common.names import Key
+from nacos_core.common.shares import Share
+from nacos_core.domain.naming.model import Instance, read_service
+from nacos_core.domain.releases import SHARES
+from nacos_core.errors import CommandRefused
+from nacos_core.features.changes.store.records import InstanceItems
+from nacos_core.features.changes.store.state import ChangeStore
+from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, digest_of, encode
+from nacos_core.results.naming import UnmetShare
 
-
-def plan_share(instances: Sequence[InstanceWeight], metadata: Mapping[str, str], percent: float) -> list[int]:
-    """Return a weight for each instance, so that those with this metadata get ``percent`` of the calls.
-
-    Raises:
-        InvalidParameter: no weights give this share.
-    """
-    pairs = ",".join(f"{name}={value}" for name, value in metadata.items())
-    sides = [each.metadata.items() >= metadata.items() for each in instances]
-    if not any(sides):
-        raise InvalidParameter(f"no instance has the metadata {pairs}: start the new version first")
-    shares, sizes = {True: percent / 100, False: 1 - percent / 100}, [0.0] * len(instances)
-    for side, share in shares.items():
-        members = {at: each for at, each in enumerate(instances) if sides[at] == side}
-        bases = _find_bases(members)
-        total = sum(base for at, base in bases.items() if members[at].is_up)
-        if share and not total:
-            which = "with" if side else "without"
-            raise InvalidParameter(
-                f"no healthy, enabled instance {which} {pairs} can take {share * 100:g} % of the calls"
-            )
-        for at, base in bases.items():
-            sizes[at] = share and share * base / total
-
-    least = min(each for each in sizes if each)
-    serving = Counter((side, size) for side, size, each in zip(sides, sizes, instances, strict=True) if each.is_up)
-    for scale in range(1, _SCALES_COUNT_MAX + 1):
-        weights = {size: round(size / least * scale) for size in set(sizes)}
-        if max(weights.values()) > _WEIGHT_MAX:
-            break
-        sums = {side: sum(weights[it] * count for (of, it), count in serving.items() if of == side) for side in shares}
-        is_exact = abs(sums[True] / sum(sums.values()) - shares[True]) <= _SHARE_ERROR_MAX * min(shares.values())
-        if is_exact and all(abs(it * least / scale - size) <= _RATIO_ERROR_MAX * size for size, it in weights.items()):
-            return [weights[each] for each in sizes]
-    raise InvalidParameter(
-        f"no weights from 1 to {_WEIGHT_MAX} give these instances {percent:g} %: choose another share"
-    )
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.replication.state_machine import StateMachine
 
 
-def _find_bases(side: Mapping[int, InstanceWeight]) -> dict[int, float]:
-    """Return the proportions within one side: the registered weights, without the instances that were taken out."""
-    if any(each.weight for each in side.values()):  # otherwise an earlier share has taken out the whole side
-        side = {at: each for at, each in side.items() if each.weight or not each.is_set}
-    if any(each.registered_weight for each in side.values()):
-        return {at: each.registered_weight or float(each.weight > 0) for at, each in side.items()}
-    return dict.fromkeys(side, 1.0)  # they have registered with weight 0, to wait for their share
+class SavedShares(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    service_shares: list[tuple[Key, Share]] = []
+
+
+class Shares:
+    """The replicated shares. Each change is passed to the core."""
+
+    saved_type = SavedShares
+
+    def __init__(self, hub: Hub) -> None:
+        self._hub = hub
+        self.current: dict[Key, Share] = {}
+
+    def set(self, service: Key, share: Share | None) -> None:
+        """Set the share of a service, or remove it."""
+        if share is None:
+            self.current.pop(service, None)
+        else:
+            self.current[service] = share
+        self._hub.naming.set_share(service, share and (share.percent, share.metadata))
+
+    def is_serving(self, service: Key, instance: Instance) -> bool:
+        """Return whether an instance gets calls, or would get them if the others failed."""
+        share = self.current.get(service)
+        is_stopped = share is not None and share.stops(instance.metadata)
+        return instance.healthy and instance.enabled and instance.weight > 0 and not is_stopped
+
+    def find_unmet(self, service: Key, now_ms: int) -> UnmetShare | None:
+        """Return the share of a service if one side gets all calls because the other one cannot serve."""
+        if (share := self.current.get(service)) is None or not share.percent:
+            return None
+        listed = read_service(self._hub.naming.service_info(*service, "", True, now_ms)).hosts
+        sides = {share.matches(each.metadata) for each in listed if each.weight > 0}
+        if sides == {False} or (sides == {True} and share.percent < 100):
+            return UnmetShare(*service, share, lacks_matching=sides == {False})
+        return None
+
+    def save(self) -> SavedShares:
+        """Return the state for a snapshot."""
+        return SavedShares(sorted(self.current.items()))
+
+    def restore(self, saved: SavedShares) -> None:
+        """Replace the state by that of a snapshot."""
+        for service, share in (dict.fromkeys(self.current) | dict(saved.service_shares)).items():
+            self.set(service, share)
+
+
+class ShareEdit(msgspec.Struct, frozen=True):
+    """The share of a service before and after a change, as the record of that change has it."""
+
+    before: Share | None
+    after: Share | None
+
+
+class SetShare(Command, frozen=True, tag="share.set"):
+    """Set the share of a service, or remove it. The outcome is the number of the recorded change, if there is one."""
+
+    min_version = SHARES
+    need = "reserve"
+
+    service: Key
+    share: Share | None
+    user: str | None = None
+    message: str = ""
+    undoes: int = 0
+    """The number of the change that it rolls back."""
+    expected: Share | None = None
+    """The share that this earlier change has left. The undo is refused if there is another one."""
+
+    @override
+    def parts(self, state: StateMachine) -> Parts:
+        return (ResourceKey("service", *self.service),)
+
+    @override
+    def growth(self, state: StateMachine) -> Growth:
+        return Growth() if self.share is None else super().growth(state)
+
+    @override
+    def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
+        store, before = state[ChangeStore], state[Shares].current.get(self.service)
+        if self.undoes and before != self.expected:
+            raise CommandRefused(f"the share of {self.service[2]} has changed since")
+        if before == self.share:
+            return None
+        state[Shares].set(self.service, self.share)
+        store.describe("instance", self.user, self.message)
+        store.note(instances=InstanceItems(self.service, encode(ShareEdit(before, self.share))))
+        if self.undoes:
+            store.note(undoes=f"instance-{self.undoes}")
+        return store.take_number("instance")
+
+    @override
+    def describe(self) -> tuple[str, str]:
+        return "{}:{}:naming/{}".format(*self.service), str(self.share or "removed")
+
+    @override
+    def digest(self, state: StateMachine, now_ms: int) -> str | None:
+        share = state[Shares].current.get(self.service)
+        return None if share is None else digest_of(share)
+
+
+COMMANDS: Final = (SetShare,)

@@ -36,6 +36,26 @@ def list_in_all_ways(node: NodeProcess, dns_port: int) -> set[tuple[str, ...]]:
 
 
 @pytest.mark.thorough
+def test_promoted_standby_keeps_a_version_stopped(tmp_path: Path) -> None:
+    with ClusterProcess(tmp_path, count=1) as cluster:
+        (a,) = cluster.nodes
+        a.arguments += ["--site", "a"]
+        cluster.start()
+        b = cluster.make_node(*free_ports(1), "--site", "b", "--standby", "--join", a.address)
+        cluster.nodes.append(b)
+        b.launch()
+        wait_ready(b)
+        commands = Commands(f"http://{b.address}")
+        commands.ok("naming", "share", SERVICE, "0", "version=2")
+        a.kill()
+        commands.ok("cluster", "promote", "b", "--force", "--yes")
+        with nacos_core.connect(b.address) as client:
+            client.naming.register(SERVICE, IN_A, 80, metadata={"version": "2"})
+            client.naming.register(SERVICE, IN_B, 80)
+            assert listed(b) == [IN_B]
+
+
+@pytest.mark.thorough
 def test_standby_lists_its_own_instances_first_and_those_of_a_lost_site_last(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path, count=1) as cluster:
         (a,) = cluster.nodes

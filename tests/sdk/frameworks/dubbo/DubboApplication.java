@@ -54,27 +54,30 @@ public final class DubboApplication {
 
     private static Object run(String op, JsonObject command) {
         return switch (op) {
-            case "provide" -> provide(command.get("application").getAsString(), command.get("port").getAsInt());
-            case "consume" -> consume();
+            case "provide" -> provide(
+                    command.get("application").getAsString(), command.get("port").getAsInt(), command.has("warms_up"));
+            case "consume" -> consume(command.has("balancer") ? command.get("balancer").getAsString() : "roundrobin");
             case "greet" -> greet(command.has("tag") ? command.get("tag").getAsString() : null);
             default -> throw new IllegalArgumentException("unknown op " + op);
         };
     }
 
-    private static boolean provide(String application, int port) {
+    private static boolean provide(String application, int port, boolean warmsUp) {
         ServiceConfig<Greeter> service = new ServiceConfig<>();
         service.setInterface(Greeter.class);
         service.setRef(new Provider(port));
-        service.setWarmup(0); // a new provider would get few calls for ten minutes
+        if (!warmsUp) {
+            service.setWarmup(0); // a new provider would get few calls for ten minutes
+        }
         ProtocolConfig protocol = new ProtocolConfig("instance".equals(MODE) ? "tri" : "dubbo", port);
         protocol.setHost(HOST);
         return bootstrap(application).protocol(protocol).service(service).start().isRunning();
     }
 
-    private static boolean consume() {
+    private static boolean consume(String balancer) {
         ReferenceConfig<Greeter> reference = new ReferenceConfig<>();
         reference.setInterface(Greeter.class);
-        reference.setLoadbalance("roundrobin");
+        reference.setLoadbalance(balancer);
         reference.setRetries(0); // a retry would hide a wrong list of providers
         reference.setTimeout(30_000);
         reference.setParameters(new HashMap<>(Map.of("connect.timeout", "30000"))); // 3 s is short on a busy machine

@@ -9,6 +9,7 @@ from nacos_core.features.changes.list.model import Item, operation_of
 from nacos_core.features.changes.review.state import Request
 from nacos_core.features.changes.store.records import InstanceItems, Record
 from nacos_core.features.naming.instance_log import read_edits
+from nacos_core.features.naming.shares import ShareEdit
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
@@ -37,6 +38,9 @@ def find_items(record: Record, request: Request | None, events: Iterable[History
 
 def _read_instances(instances: InstanceItems) -> Iterator[Item]:
     edits = read_edits(instances)
+    if isinstance(edits, ShareEdit):
+        yield Item("instance", instances.service, "U", share=edits)
+        return
     if not edits:  # it has set the minimum for "nearest first"
         yield Item("instance", instances.service, "U")
     for each in edits:

@@ -11,6 +11,7 @@ from nacos_core.features.changes.review.state import Request
 from nacos_core.features.changes.rollouts.state import Rollout
 from nacos_core.features.changes.store.records import Record
 from nacos_core.features.naming.instance_log import InstanceEdit
+from nacos_core.features.naming.shares import ShareEdit
 from nacos_core.results.changes import ItemType, Kind
 
 KINDS: Final[tuple[Kind, ...]] = get_args(Kind)
@@ -30,6 +31,7 @@ class Item(msgspec.Struct, frozen=True):
     edit: Edit | None = None
     """Its edit in a request."""
     instance: InstanceEdit | None = None
+    share: ShareEdit | None = None
 
 
 class Change(msgspec.Struct, eq=False):

@@ -19,6 +19,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, rev
 from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate, RemoveGray
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, RestoreInstances, read_edits
+from nacos_core.features.naming.shares import SetShare, ShareEdit, Shares
 from nacos_core.features.values.changes import build_reversal
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
@@ -195,15 +196,19 @@ class Undo:
             message=self._message,
         )
 
-    def _restore_instances(self, items: InstanceItems) -> RestoreInstances:
+    def _restore_instances(self, items: InstanceItems) -> RestoreInstances | SetShare:
         change, naming, edits = self._change, self._state.hub.naming, read_edits(items)
+        number = change.record.instance_number
+        if isinstance(edits, ShareEdit):
+            if self._state[Shares].current.get(items.service) != edits.after:
+                self.check_outdated([f"the share of {items.service[2]}"])
+            return SetShare(items.service, edits.before, self._user, self._message, number, edits.after)
         if not items.is_complete:
             raise Obstacle("too-large", change, f"it has changed more than {EDITS_COUNT_MAX} instances")
         if not edits:
             raise Obstacle("unsupported", change, t"set the minimum again with {action('naming nearest')}")
         if edits[0].after is None and edits[0].registration is None:
             raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
-        number = change.record.instance_number
         command = RestoreInstances(self._user, self._message, number, items.service, edits)
         self.check_outdated(list(command.find_outdated(naming)))
         return command

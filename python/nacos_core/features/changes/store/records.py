@@ -42,7 +42,7 @@ class InstanceItems(msgspec.Struct, frozen=True, array_like=True):
 
     service: Key
     edits: bytes
-    """A list of ``InstanceEdit`` in msgpack."""
+    """A list of ``InstanceEdit``, or a ``ShareEdit``, in msgpack."""
     is_complete: bool = True
     """False: the change has named more instances than a record holds."""
 

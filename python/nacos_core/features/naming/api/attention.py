@@ -7,9 +7,10 @@ from nacos_core.features.naming.api.history import SHOWN_COUNT_MAX, OneService, 
 from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import grouped, may_read_services
 from nacos_core.features.naming.conditions import DismissService
+from nacos_core.features.naming.shares import Shares
 from nacos_core.features.naming.tasks.conditions import Assessment, assess_services
 from nacos_core.features.naming.tasks.list_sizes import ListSizes, describe_list
-from nacos_core.results.naming import Attention, LargeList, TroubledService
+from nacos_core.results.naming import Attention, LargeList, TroubledService, UnmetShare
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, endpoint
 from nacos_core.server.parameters import Parameters, text
@@ -35,7 +36,11 @@ async def list_troubled_services(call: Call, asked: FindTroubled) -> Attention:
     services = [_describe(call, now, key) for key in keys[:SHOWN_COUNT_MAX]]
     large = [LargeList(*key, describe_list(key, fits=fits).text) for key, fits in sizes.fits.items() if is_wanted(key)]
     small = [_describe(call, now, key) for key in now.list_small_losses()[:SHOWN_COUNT_MAX]]
-    return Attention(services, len(keys), now.missing_members, large[:SHOWN_COUNT_MAX], small)
+    shares, now_ms, unmet = call.context.state[Shares], call.context.wall_clock(), list[UnmetShare | None]()
+    wanted = sorted(filter(is_wanted, shares.current))
+    await call.context.background.for_each(wanted, lambda key: unmet.append(shares.find_unmet(key, now_ms)))
+    shown = list(filter(None, unmet))[:SHOWN_COUNT_MAX]
+    return Attention(services, len(keys), now.missing_members, large[:SHOWN_COUNT_MAX], small, shown)
 
 
 @endpoint(DELETE(*_PATHS), access="permission", response=str, statuses=(404,))

@@ -15,6 +15,7 @@ from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
+from nacos_core.features.naming.shares import Shares
 from nacos_core.features.naming.topics import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
 from nacos_core.results.naming import State
 from nacos_core.server.context import Context
@@ -111,7 +112,10 @@ class Assessment:
         facts, listed = self.facts[key], _read_instances(self._context.hub.naming.all_instances(*key))
         enabled = [each for each in listed if each.enabled]
         facts.listed_count, facts.unhealthy_count = len(listed), sum(not each.healthy for each in enabled)
-        facts.serving_count = len({(it.ip, it.port, it.cluster) for it in enabled if it.healthy and it.weight > 0})
+        shares = self._context.state[Shares]
+        facts.serving_count = len({(it.ip, it.port, it.cluster) for it in enabled if shares.is_serving(key, it)})
+        if idle := [each for each in enabled if each.healthy and not shares.is_serving(key, each)]:
+            facts.idle_reason = "share-0" if any(each.weight > 0 for each in idle) else "weight-0"
 
 
 async def assess_services(context: Context, is_wanted: Callable[[Key], bool]) -> Assessment:

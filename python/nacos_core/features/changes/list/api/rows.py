@@ -179,6 +179,7 @@ class RowBuilder:
         instance = None if item.instance is None else _describe_instance(item.instance)
         shown = ChangedItem(item.type, *item.key, item.operation, item.release, item.event_id, instance)
         shown.server_name = self._rights.name_server(item)
+        shown.share = None if item.share is None else [item.share.before, item.share.after]
         return shown
 
     def _add_request(self, row: ChangeRow, *, is_visible: bool) -> None:

@@ -19,6 +19,7 @@ from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances
+from nacos_core.features.naming.shares import SetShare
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Unapplied
 from nacos_core.server.authorization import ANY, REFUSED, config_reader
@@ -155,7 +156,7 @@ class Undoing:
         if isinstance(command, ConfigEdit):
             is_recorded = context.state[ChangeStore].find(name) is not None
             return name if is_recorded else f"event-{context.hub.configs.history(*command.key, 0, 1)[1][0].id}"
-        return f"instance-{result}" if isinstance(command, RestoreInstances) else self._change.id
+        return f"instance-{result}" if isinstance(command, RestoreInstances | SetShare) else self._change.id
 
 
 def _conflict(why: Message) -> RequestError:
