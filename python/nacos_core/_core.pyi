@@ -1077,8 +1077,9 @@ class Naming:
         now_ms: int,
         *,
         version_1: bool = False,
+        with_share: bool = False,
     ) -> bytes:
-        """Return the ServiceInfo JSON; an unknown service has no hosts."""
+        """Return the ServiceInfo JSON; an unknown service has no hosts. `with_share` adds `share` and `withheld`."""
     def list_services(self, namespace: str, group: str, page_no: int, page_size: int) -> tuple[int, list[str]]: ...
     def find_dotted(self, namespace: str, name: str) -> tuple[list[tuple[str, str, str]], bool]:
         """Return the services whose `service.group` equals `name` in any case, the longest service names first, and
@@ -1159,6 +1160,8 @@ class Naming:
         Return how many became unhealthy, how many were removed, and whether more are overdue.
         """
     def clean_empty_services(self, now_ms: int, unchanged_for_ms: int) -> int: ...
+    def set_share(self, service: tuple[str, str, str], share: tuple[float, dict[str, str]] | None) -> None:
+        """Give the instances with some metadata a percentage of the calls, or remove that rule."""
     def set_nearest(self, minimums: Sequence[tuple[tuple[str, str, str], int]]) -> None:
         """Replace the minimums for "nearest first". A key without a name stands for its namespace."""
     def set_client_timing(

@@ -45,7 +45,7 @@ class Shares:
             self.current.pop(service, None)
         else:
             self.current[service] = share
-        self._hub.naming.set_share(service, share and (share.percent, share.metadata))
+        self._hub.naming.set_share(service, None if share is None else (share.percent, share.metadata))
 
     def is_serving(self, service: Key, instance: Instance) -> bool:
         """Return whether an instance gets calls, or would get them if the others failed."""
