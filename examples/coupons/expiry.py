@@ -1,5 +1,7 @@
 """Removes expired coupons. Of several replicas, only the leader does: python expiry.py"""
 
+import signal
+import sys
 import time
 from dataclasses import dataclass
 
@@ -14,6 +16,7 @@ class Schedule:
     interval_seconds: float
 
 
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # leaves the block, so the next replica leads at once
 client = nacos_core.connect(application="expiry")
 schedule = client.config.live("expiry.yaml", Schedule)
 with client.locks.lead("expiry") as leader, httpx2.Client(transport=ServiceTransport(client)) as http:

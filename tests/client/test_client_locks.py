@@ -13,8 +13,10 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.client import lock_claims as locks
 from nacos_core.client.errors import ServerRefused
+from nacos_core.system.platforms import PLATFORM
 from support import stopped
 from support.cluster_process import ClusterProcess, wait_until
+from support.lossy_proxy import LossyProxy
 from support.patience import PATIENCE_S
 
 
@@ -80,8 +82,8 @@ def test_paused_process_is_not_sure_of_a_long_lease(client, monkeypatch) -> None
     def work() -> None:
         with client.locks.hold("job", lease_seconds=600) as lock:
             with monkeypatch.context() as paused:
-                clock, own = locks.monotonic_seconds, threading.current_thread()
-                paused.setattr(locks, "monotonic_seconds", lambda: clock() + 30 * (threading.current_thread() is own))
+                clock, own = locks.uptime_seconds, threading.current_thread()
+                paused.setattr(locks, "uptime_seconds", lambda: clock() + 30 * (threading.current_thread() is own))
                 assert not lock.is_held
             assert lock.is_held
 
@@ -240,6 +242,100 @@ def test_leader_learns_of_its_loss_and_stands_again(server, client, monkeypatch)
         assert server.locks.release("job")
         wait_for(lambda: len(told) == 3)
         assert ([each for each, _ in told], leader.is_leader, leader.token > token) == ([True, False, True], True, True)
+
+
+def pass_time(monkeypatch, seconds: float) -> None:
+    """As if the machine had slept: the monotonic clock stands still."""
+    read = PLATFORM.uptime_ns
+    monkeypatch.setattr(PLATFORM, "uptime_ns", lambda: read() + int(seconds * 1e9))
+
+
+def test_next_leader_waits_for_the_time_to_stop(server, client, monkeypatch) -> None:
+    told = []
+    with (
+        LossyProxy(lambda: server) as proxy,
+        nacos_core.connect(proxy.address, grpc_port_offset=proxy.grpc_port_offset) as cut_off,
+        cut_off.locks.lead("job", on_change=told.append) as old,
+        cut_off.locks.hold("plain"),
+        client.locks.lead("job") as new,
+    ):
+        proxy.is_refusing = True
+        proxy.cut()
+        wait_for(lambda: server.locks.holder("plain") is None)
+        assert (old.is_leader, server.locks.holder("job").token) == (True, old.token)
+        pass_time(monkeypatch, 15)
+        wait_for(lambda: told == [True, False])
+        server.advance(seconds=15 + 5)
+        assert not new.is_leader
+        server.advance(seconds=1)
+        wait_for(lambda: new.is_leader)
+
+
+@pytest.mark.parametrize(("asleep_s", "stop_s"), [(15, pytest.approx(5, abs=2)), (3600, 0)])
+def test_refused_renewal_is_no_renewal(client, monkeypatch, asleep_s, stop_s) -> None:
+    async def refuse_renewals(claim, operation, *arguments, send=locks.Claim._send, **more):
+        if operation != "RENEW":
+            return await send(claim, operation, *arguments, **more)
+        refused.append(locks.uptime_seconds())
+        raise ServerRefused("this member has no leader", 503)
+
+    refused, told = [], []
+    monkeypatch.setattr(locks, "_RENEWAL_SECONDS_MAX", 0.05)
+    monkeypatch.setattr(locks.Claim, "_send", refuse_renewals)
+    with client.locks.lead("job", on_change=told.append) as leader:
+        pass_time(monkeypatch, 10)
+        later = locks.uptime_seconds()
+        wait_for(lambda: refused and refused[-1] > later)
+        pass_time(monkeypatch, asleep_s - 10)
+        wait_for(lambda: False in told)
+        assert leader._stop_seconds == stop_s
+
+
+class QueueOfNacos:
+    """The rules of Nacos 3.3 for one lock, which another client holds at first."""
+
+    def __init__(self, monkeypatch) -> None:
+        self.now, self.is_free, self.places = 0.0, False, {}
+        monkeypatch.setattr(locks, "uptime_seconds", lambda: self.now)
+        monkeypatch.setattr(locks, "_ASK_SECONDS", 0.001)
+        monkeypatch.setattr(locks.Claim, "_send", lambda claim, *asked, **more: self.answer(claim, *asked, **more))
+
+    async def answer(self, claim, operation, request_id, *, waitTime=0, waiterRetry=False, **_):
+        if operation != "ACQUIRE":
+            return locks._Response(result=True)
+        self.now += 1
+        self.places = {place: end for place, end in self.places.items() if end > self.now}
+        place = claim.owner, claim._session.connection_number
+        is_first = next(iter(self.places), None) == (place if waiterRetry else None)
+        if self.is_free and is_first:
+            return locks._Response(result=True, lock_result=locks._Place())
+        if not waiterRetry:
+            self.places[place] = self.now + waitTime / 1000
+        return locks._Response(lock_result=locks._Place(waiting=is_first or not waiterRetry))
+
+
+def test_candidate_keeps_its_place_in_nacos_and_leads_over_a_new_connection(server, monkeypatch) -> None:
+    def reconnect() -> None:
+        session = client._background.opened.locks._session
+        number = session.connection_number
+        proxy.cut()
+        wait_for(lambda: session.connection_number > number)
+
+    nacos = QueueOfNacos(monkeypatch)
+    with (
+        LossyProxy(lambda: server) as proxy,
+        nacos_core.connect(proxy.address, grpc_port_offset=proxy.grpc_port_offset) as client,
+        client.locks.lead("job") as leader,
+    ):
+        reconnect()
+        later = nacos.now + 100
+        wait_for(lambda: nacos.now > later)
+        nacos.places = {**nacos.places, "a later client": float("inf")}
+        wait_for(lambda: nacos.now > later + 100)
+        nacos.is_free = True
+        wait_for(lambda: leader.is_leader)
+        reconnect()
+        assert leader.is_leader
 
 
 @pytest.mark.parametrize(

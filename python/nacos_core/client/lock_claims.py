@@ -10,26 +10,33 @@ from typing import Final, Literal, TypeAlias
 from uuid import uuid4
 
 import anyio
+import msgspec
 
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import ClientClosed, LockLost, LockTimeout, ServerRefused, Unreachable
 from nacos_core.client.session import NO_HANDLER, GrpcResponse, Session
-from nacos_core.common.lock_keys import qualify_key
+from nacos_core.common.lock_keys import LEADER_PREFIX, qualify_key
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
-from nacos_core.system.clock import monotonic_seconds
+from nacos_core.system.clock import uptime_seconds
 
 LockType: TypeAlias = Literal["NACOS_LOCK", "REENTRANT", "NON_REENTRANT"]
 
-_QUEUE_SECONDS: Final = 60.0
+_QUEUE_SECONDS: Final = 15.0
+"""A place in the queue ends after this time. In Nacos, that of a lost connection blocks the queue until then."""
 _ASK_SECONDS: Final = 3.0
 """A waiter asks again after this time, in case a notification or its place was lost."""
 _RETRY_SECONDS: Final = 0.3
 """Pause after a failure, and between the attempts at a server without a queue."""
-_RENEWAL_SECONDS_MAX: Final = 10.0
+_RENEWAL_SECONDS_MAX: Final = 5.0
 _SURE_SECONDS: Final = 15.0
 """A server may free the lock of a silent client after this time, however long its lease is."""
+_STOP_SECONDS: Final = 5.0
+"""Time for a leader to end its work after it has stepped down."""
+_MARGIN_SECONDS: Final = 0.5
+LEADER_LEASE_SECONDS: Final = _SURE_SECONDS + _STOP_SECONDS + 2 * _MARGIN_SECONDS
+"""A leader notices the end of its term a moment late, and a kill takes a moment. The next leader waits for both."""
 _RECONNECTION_SECONDS: Final = 3.0
-"""A leader waits this long for a renewal over a new connection, which may need an election, before it steps down."""
+"""If its lock ends with its connection, a leader waits this long for a renewal over a new one before it steps down."""
 _LOOK_SECONDS: Final = 0.1
 _PROCESS: Final = re.compile(r"(.+ pid \d+) [0-9a-f]{32}")
 """The owner that this client names. Other candidates see it, in a timeout and in the console."""
@@ -38,11 +45,17 @@ _OVERLOADED: Final = (300, 503)
 _logger = logging.getLogger(__name__)
 
 
+class _Place(msgspec.Struct):
+    waiting: bool = False
+
+
 class _Response(GrpcResponse, rename="camel"):
     result: bool = False
     fencing_token: int | None = None
-    lock_result: dict[str, object] | None = None
-    """Absent before Nacos 3.3. These servers have no queue, and their locks do not end with the connection."""
+    """Absent with Nacos, which frees a lock with its connection only for the lock client of Java."""
+    outlives_connection: bool = False
+    lock_result: _Place = msgspec.field(default_factory=_Place)
+    """Absent before Nacos 3.3, which has no queue."""
     holder: str = ""
     holder_id: str = ""
 
@@ -65,7 +78,7 @@ class HeldLock:
         self.key = key
         self.token = None
         self._process_id = os.getpid()
-        self._until = self._confirmed_at = -math.inf
+        self._sure_until = -math.inf
         self._was_doubted = False
         self._connection: Connection | None = None
         """The connection whose end frees the lock."""
@@ -89,21 +102,22 @@ class HeldLock:
         return self._is_fresh() and (connection is None or connection.is_usable or connection.was_sent_away)
 
     def _is_fresh(self) -> bool:
-        now = monotonic_seconds()
-        is_confirmed = self._connection is None or now < self._confirmed_at + _SURE_SECONDS
-        return is_confirmed and now < self._until and os.getpid() == self._process_id
+        return uptime_seconds() < self._sure_until and os.getpid() == self._process_id
 
 
 class Claim:
     """One acquisition from its first request to its release. It is a task of the client, so it always cleans up."""
 
-    def __init__(self, session: Session, namespace: str | None, key: str, type: LockType, lease_seconds: float) -> None:
+    def __init__(
+        self, session: Session, namespace: str | None, key: str, type: LockType, lease_seconds: float, is_leader: bool
+    ) -> None:
         self.lock = HeldLock(key)
-        self.owner = f"{socket.gethostname()[:64]} pid {os.getpid()} {uuid4().hex}"
+        self.owner = f"{LEADER_PREFIX * is_leader}{socket.gethostname()[:64]} pid {os.getpid()} {uuid4().hex}"
         self.error: NacosCoreError | None = ClientClosed("this client is closed")
         self.has_answer, self.is_settled, self.is_done = anyio.Event(), anyio.Event(), anyio.Event()
         self._session = session
-        self._lease_seconds = lease_seconds
+        self._lease_seconds, self._is_leader = lease_seconds, is_leader
+        self._lease_end = -math.inf
         self._fields = {"key": key, "lockType": type, "owner": self.owner, "expiredTime": int(lease_seconds * 1000)}
         if namespace is not None:
             self._fields |= {"key": qualify_key(namespace, key), "namespace": namespace}
@@ -129,30 +143,40 @@ class Claim:
             await self._keep()
             await self._release()
         except NacosCoreError as error:
-            self.error = error
+            self.error, self.lock._sure_until = error, -math.inf
+            if self._is_leader and self.lock.token is not None:
+                await self._hand_over()
         finally:
-            self.lock._until = -math.inf
+            self.lock._sure_until = -math.inf
             self.is_settled.set()
             self.has_answer.set()
             self.is_done.set()
 
-    async def wait_for_doubt(self) -> None:
-        """Return when another client may have the lock."""
-        sure_at = monotonic_seconds()
-        while self.lock._is_fresh() and monotonic_seconds() < sure_at + _RECONNECTION_SECONDS:
+    async def wait_for_doubt(self) -> float:
+        """Wait until a leader must step down. Return the seconds in which it must stop: none after a long sleep."""
+        sure_at = uptime_seconds()
+        while self.lock._is_fresh() and uptime_seconds() < sure_at + _RECONNECTION_SECONDS:
             with anyio.move_on_after(_LOOK_SECONDS):
                 await self.is_done.wait()
             if self.lock._is_sure():
-                sure_at = monotonic_seconds()
+                sure_at = uptime_seconds()
+        return max(0.0, min(_STOP_SECONDS, self._rest_seconds() - _MARGIN_SECONDS))
 
     async def _acquire(self, wait_seconds: float) -> None:
-        until, is_queued, request_id = monotonic_seconds() + wait_seconds, False, uuid4().hex
+        """Ask until the lock is granted.
+
+        Nacos has two kinds of requests. One with ``waiterRetry`` takes the lock, but only from the first place, and it
+        neither gets nor extends a place. Any other one does that, and takes no lock for which a client waits.
+        """
+        until, queued_at, request_id = uptime_seconds() + wait_seconds, None, uuid4().hex
+        is_retry = False
         while True:
-            rest_ms = math.ceil(min(max(until - monotonic_seconds(), 0), _QUEUE_SECONDS) * 1000)
+            sent_at = uptime_seconds()
+            rest_ms = math.ceil(min(max(until - sent_at, 0), _QUEUE_SECONDS) * 1000)
             failure: NacosCoreError
             pause_seconds = _RETRY_SECONDS
             try:
-                response = await self._extend("ACQUIRE", request_id, waitTime=rest_ms, waiterRetry=is_queued)
+                response = await self._extend("ACQUIRE", request_id, waitTime=rest_ms, waiterRetry=is_retry)
             except (Unreachable, OutcomeUnknown) as error:
                 failure = error  # the next attempt is a copy of this one
             except ServerRefused as error:
@@ -164,14 +188,19 @@ class Claim:
             else:
                 if response.result:
                     return
-                holder = response.describe_holder()
+                holder, is_waiting = response.describe_holder(), response.lock_result.waiting
                 failure = LockTimeout(f"the lock {self.lock.key} is not free within {wait_seconds:g} s{holder}")
-                request_id, is_queued = uuid4().hex, bool(rest_ms and response.lock_result)
-                pause_seconds = _ASK_SECONDS if is_queued else pause_seconds
+                request_id = uuid4().hex
+                if not is_retry:
+                    queued_at = sent_at if is_waiting else None
+                elif not is_waiting or queued_at is None or sent_at > queued_at + _QUEUE_SECONDS / 3:
+                    is_retry = False
+                    continue
+                is_retry, pause_seconds = is_waiting, _ASK_SECONDS if is_waiting else pause_seconds
             self.has_answer.set()
-            await self._pause(min(pause_seconds, until - monotonic_seconds()))
-            if not self._is_wanted or monotonic_seconds() >= until:
-                if is_queued:
+            await self._pause(min(pause_seconds, until - uptime_seconds()))
+            if not self._is_wanted or uptime_seconds() >= until:
+                if queued_at is not None:
                     with suppress(NacosCoreError):  # the place also ends by itself
                         await self._send("CANCEL_WAIT", "")
                 raise failure
@@ -186,26 +215,31 @@ class Claim:
                 raise self._lose("its lease has ended without a renewal")
             if not self._is_wanted:
                 return
-            pause_seconds, sent_at = usual_seconds, monotonic_seconds()
+            pause_seconds = usual_seconds
             try:
                 if not (await self._extend("RENEW", "")).result:
                     raise self._lose("the server has freed it")
             except (Unreachable, OutcomeUnknown, ServerRefused) as error:  # Nacos before 3.3 refuses every renewal
                 _logger.info("cannot renew the lock %s: %s", self.lock.key, error)
                 pause_seconds = max(_RETRY_SECONDS, min(self._lease_seconds / 30, _RENEWAL_SECONDS_MAX / 2))
-                if isinstance(error, ServerRefused) and self._fields["lockType"] == "NACOS_LOCK":
-                    self.lock._confirmed_at = sent_at  # this type keeps its lease while its connection is open
 
     def _rest_seconds(self) -> float:
-        return self.lock._until - monotonic_seconds()
+        return self._lease_end - uptime_seconds()
 
     async def _release(self) -> None:
-        self.lock._until = -math.inf
+        self.lock._sure_until = -math.inf
         try:  # only once: on Nacos, a copy would free the lock of the next holder
             if not (await self._send("RELEASE", uuid4().hex, is_repeatable=False)).result:
                 raise self._lose("the server has freed it")
         except (Unreachable, OutcomeUnknown, ServerRefused) as error:
             _logger.warning("cannot release the lock %s, so it ends with its lease: %s", self.lock.key, error)
+
+    async def _hand_over(self) -> None:
+        """Tell the server when a deposed leader has stopped. Otherwise the next one waits for the end of the lease."""
+        while self._is_wanted:
+            await self._pause(math.inf)
+        with suppress(NacosCoreError):
+            await self._send("RELEASE", uuid4().hex)
 
     def _lose(self, reason: str) -> LockLost:
         _logger.warning("lost the lock %s: %s", self.lock.key, reason)
@@ -213,14 +247,15 @@ class Claim:
 
     async def _extend(self, operation: str, request_id: str, **more: object) -> _Response:
         """Send a request that starts the lease anew. The lease counts from before the request."""
-        sent_at, connection = monotonic_seconds(), self._session.connection
+        sent_at, connection = uptime_seconds(), self._session.connection
         response = await self._send(operation, request_id, is_repeatable=True, **more)
         if response.result:
             lock = self.lock
-            lock.token, lock._until = response.fencing_token or lock.token, sent_at + self._lease_seconds
-            lock._confirmed_at = sent_at
-            if response.lock_result is not None:
-                lock._connection = self._session.connection or lock._connection or connection
+            lock.token, self._lease_end = response.fencing_token or lock.token, sent_at + self._lease_seconds
+            is_bound = response.fencing_token is not None and not response.outlives_connection
+            lock._connection = (self._session.connection or lock._connection or connection) if is_bound else None
+            sure_seconds = _SURE_SECONDS if is_bound or self._is_leader else math.inf
+            lock._sure_until = min(self._lease_end, sent_at + sure_seconds)
             if connection is not self._session.connection:
                 self.wake()  # it may be the answer to a copy, whose lease began earlier
         return response

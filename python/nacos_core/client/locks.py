@@ -13,7 +13,7 @@ from anyio.abc import TaskGroup
 
 from nacos_core.client.callbacks import call_back
 from nacos_core.client.errors import ClientClosed, LockLost
-from nacos_core.client.lock_claims import Claim, HeldLock, LockType
+from nacos_core.client.lock_claims import LEADER_LEASE_SECONDS, Claim, HeldLock, LockType
 from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.session import Session
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -37,6 +37,8 @@ class Leader:
     def __init__(self, key: str) -> None:
         self.key = key
         self._lock: HeldLock | None = None
+        self._stop_seconds = 0.0
+        """The time that was left at the loss of the last term, before the next leader may start."""
 
     def __repr__(self) -> str:
         return f"<nacos_core.Leader key={self.key!r} is_leader={self.is_leader}>"
@@ -91,7 +93,7 @@ class _Campaign:
         try:
             async with anyio.create_task_group() as tasks:
                 tasks.start_soon(self._announce, True)  # a slow callback must not hide the loss
-                await claim.wait_for_doubt()
+                self._leader._stop_seconds = await claim.wait_for_doubt()
                 self._leader._lock = None
                 _logger.warning("no longer the leader of %s", self._leader.key)
                 await self._announce(False)
@@ -159,11 +161,11 @@ class LockClient:
     async def lead(self, key: str, *, on_change: Callable[[bool], object] | None = None) -> AsyncIterator[Leader]:
         """Stand for leader inside the block, which does not wait for its turn. The leader holds the lock ``key``.
 
-        It leads until its block ends or its lock is in doubt. Then it joins the end of the queue.
+        It leads until its block ends, or for 15 s after its last renewal. Then it joins the end of the queue.
 
         Args:
             on_change: gets True at the start of a term, and False at its loss, but not at the end of the block. Stop
-                the leader's work there: the lock is released when it returns.
+                the leader's work there, within 5 s. The next leader starts when it returns, or after that time.
 
         Raises:
             ServerRefused: the server refused the first request, or has no locks.
@@ -179,7 +181,8 @@ class LockClient:
         self._check(key)
         leader = Leader(key)
         campaign = _Campaign(leader, announce)
-        self._tasks.start_soon(campaign.run, partial(self._claim, key, "NACOS_LOCK", _LEASE_SECONDS, math.inf))
+        enter = partial(self._claim, key, "NACOS_LOCK", LEADER_LEASE_SECONDS, math.inf, is_leader=True)
+        self._tasks.start_soon(campaign.run, enter)
         try:
             await campaign.has_begun.wait()
             if campaign.refusal is not None:
@@ -198,10 +201,17 @@ class LockClient:
 
     @asynccontextmanager
     async def _claim(
-        self, key: str, type: LockType, lease_seconds: float, wait_seconds: float, *, shared: bool = False
+        self,
+        key: str,
+        type: LockType,
+        lease_seconds: float,
+        wait_seconds: float,
+        *,
+        shared: bool = False,
+        is_leader: bool = False,
     ) -> AsyncIterator[Claim]:
         self._check(key)
-        claim = Claim(self._session, None if shared else self._namespace, key, type, lease_seconds)
+        claim = Claim(self._session, None if shared else self._namespace, key, type, lease_seconds, is_leader)
         self._claims[claim.owner] = claim
         self._tasks.start_soon(claim.run, wait_seconds)
         try:

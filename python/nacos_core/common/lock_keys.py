@@ -1,10 +1,15 @@
-"""The protocol has no namespace for locks, so the key carries it: ``@dev/nightly``. Keys of ``public`` are bare."""
+"""The protocol of locks has neither namespaces nor leaders, so the key and the owner carry them.
+
+A key of the namespace ``dev`` is ``@dev/nightly``. Keys of ``public`` are bare.
+"""
 
 import re
 from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 
+LEADER_PREFIX: Final = "leader@"
+"""The owner of a leader's lock begins with it. That lock ends only with its lease, or when the leader releases it."""
 _PREFIX: Final = re.compile(r"@([^/]{1,128})/")
 
 

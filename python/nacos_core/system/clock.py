@@ -34,6 +34,11 @@ def system_wall_clock() -> int:
     return time.time_ns() // 1_000_000
 
 
+def uptime_seconds() -> float:
+    """Return the time of a monotonic clock that goes on while the machine sleeps."""
+    return PLATFORM.uptime_ns() / 1e9
+
+
 def system_uptime() -> Uptime:
     """Return the time since the boot of the machine, including the time in which it slept."""
     return Uptime(lambda: PLATFORM.uptime_ns() // 1_000_000, PLATFORM.boot_id())

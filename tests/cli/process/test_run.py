@@ -135,7 +135,7 @@ def test_program_runs_only_while_it_has_the_lock(agents):
     second = agents.start("run", "--lock", "beat", "--", "sh", "-c", f"echo second >>{log}; exit 3")
     agents.wait_for("waiting for the lock beat")
     assert read_starts() == ["first"]
-    first.kill()
+    first.terminate()
     assert (second.wait(PATIENCE_S), read_starts()) == (3, ["first", "second"])
     assert agents.server.locks.holder("beat") is None
 

@@ -14,8 +14,8 @@ export const t = textsOf({
   release: ["Release", "释放"],
   releaseNamed: ["Release {key}", "释放 {key}"],
   releaseText: [
-    "{owner} is not told about it and may still work. Another client can then acquire the lock at once.",
-    "{owner} 不会收到通知，可能仍在工作。释放后其他客户端可立即获取该锁。",
+    "{owner} is not told about it and may still work. Another client can then acquire the lock at once. A leader first gets time to stop.",
+    "{owner} 不会收到通知，可能仍在工作。释放后其他客户端可立即获取该锁；若持有者是选出的领导者，则先等待它停止。",
   ],
   releaseTitle: ["Release the lock {key}?", "释放锁 {key}？"],
   released: ["{key} is released", "{key} 已释放"],

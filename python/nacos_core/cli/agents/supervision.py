@@ -31,8 +31,6 @@ _NOT_FOUND: Final = 127
 _SIGNALLED: Final = 128
 
 _LOOK_SECONDS: Final = 0.1
-DEPOSED_SECONDS: Final = 5.0
-"""Time for a program to end after the loss of its lock. Then it is killed, because another one may start."""
 
 
 class Supervisor:
@@ -54,6 +52,7 @@ class Supervisor:
         self._drain_signals = {*PLATFORM.stop_signals} - self._ignored | {stop_signal}
         self._stopped_by = 0
         self._has_ended = anyio.Event()
+        self._leader: Leader | None = None
         self._is_deposed = False
         self._held_signal = 0
         """The process gets it after the drain."""
@@ -67,6 +66,7 @@ class Supervisor:
 
         With a ``leader``, the program runs in each of its terms.
         """
+        self._leader = leader
         PLATFORM.keep_exit_codes()
         with PLATFORM.open_signal_receiver(*PLATFORM.passed_signals) as signals:
             async with open_tasks() as tasks:
@@ -89,15 +89,15 @@ class Supervisor:
         return code
 
     async def follow_lead(self, is_leader: bool) -> None:
-        """End the program at the loss of the lead. The lock is released when this returns."""
-        if is_leader or (process := self._process) is None:
+        """End the program at the loss of the lead, and kill it before the next one may start."""
+        if is_leader or self._leader is None or (process := self._process) is None:
             return
         self._out.note("the lock is in doubt: stopping the program until this process leads again")
         self._is_deposed, has_ended = True, self._has_ended
         self._serving.cancel()
         self._draining.cancel()
         PLATFORM.pass_signal(process, self._stop_signal or PLATFORM.termination_signal)
-        with anyio.move_on_after(DEPOSED_SECONDS):
+        with anyio.move_on_after(self._leader._stop_seconds):
             await has_ended.wait()
         if not has_ended.is_set():
             PLATFORM.kill_child(process)

@@ -2,12 +2,19 @@
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.domain.releases import LEADERS_KEEP_THEIR_LEASE
 from nacos_core.features.locks.model import MUTEX, Claimant, Link, Name
 from nacos_core.features.locks.state import Locks
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
+
+
+def keeps_leaders(state: StateMachine) -> bool:
+    """Return whether the lock of a leader ends only with its lease, or when the leader releases it."""
+    return state[VersionState].used >= LEADERS_KEEP_THEIR_LEASE
 
 
 class _OfLocks(Command, frozen=True):
@@ -42,7 +49,7 @@ class ReleaseLock(_OfLocks, frozen=True, tag="lock.release"):
     kind: str = MUTEX
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
-        return state[Locks].release(self.key, now_ms, self.token, self.kind)
+        return state[Locks].release(self.key, now_ms, self.token, self.kind, keeps_leaders=keeps_leaders(state))
 
     def describe(self) -> tuple[str, str] | None:
         """Record only the releases of administrators, which have no token."""
@@ -137,7 +144,9 @@ class DisconnectLocks(_OfLocks, frozen=True, tag="lock.disconnect"):
     count_max: int
 
     def apply(self, state: StateMachine, index: int, now_ms: int) -> RawOutcome:
-        return state[Locks].disconnect(self.links, now_ms, self.grace_ms, self.count_max)
+        return state[Locks].disconnect(
+            self.links, now_ms, self.grace_ms, self.count_max, keeps_leaders=keeps_leaders(state)
+        )
 
 
 class ProlongLocks(_OfLocks, frozen=True, tag="lock.prolong"):

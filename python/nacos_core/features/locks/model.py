@@ -4,6 +4,8 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.lock_keys import LEADER_PREFIX
+
 MUTEX: Final = "NACOS_LOCK"
 """The type of lock that needs no owner and is not re-entrant."""
 REENTRANT: Final = "REENTRANT"
@@ -37,6 +39,11 @@ class Claimant(msgspec.Struct, frozen=True, array_like=True, gc=False):
         """The common part of all requests of this claimant. Another user cannot take its name."""
         return self.user, self.name or self.link
 
+    @property
+    def is_leader(self) -> bool:
+        """Return whether it stands for leader. A leader may be at work until its lease ends."""
+        return self.name.startswith(LEADER_PREFIX)
+
 
 class Lock(msgspec.Struct, frozen=True, array_like=True):
     """A lock that is held, or has expired and was not deleted yet."""
@@ -61,7 +68,7 @@ class ClaimedLock(Lock, frozen=True, kw_only=True):
     kind: str
     claimant: Claimant
     count: int = 1
-    """Acquisitions that were not released yet."""
+    """Acquisitions that were not released yet. 0: another client has released the lock of a leader, which must stop."""
     last_request: str = ""
     """Identifies the request that has last changed ``count``; empty if nothing does."""
     earlier_links: tuple[Link, ...] = ()

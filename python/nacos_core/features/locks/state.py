@@ -133,12 +133,19 @@ class Locks:
         self._hold(Lock(key, token, now_ms + held_ms, owner, now_ms))
         return token
 
-    def release(self, key: str, now_ms: int, token: int = 0, kind: str = MUTEX) -> bool:
-        """Release a lock. Return False if it was free, or if ``token`` is neither 0 nor its fencing token."""
+    def release(self, key: str, now_ms: int, token: int = 0, kind: str = MUTEX, *, keeps_leaders: bool = False) -> bool:
+        """Release a lock. Return False if it was free, or if ``token`` is neither 0 nor its fencing token.
+
+        Args:
+            keeps_leaders: only refuse the renewals of a leader. It then stops, and frees the lock with ``unclaim``.
+        """
         lock = self._settle((kind, key), now_ms)
         if lock is None or token not in (0, lock.token):
             return False
-        self._free(lock, now_ms)
+        if keeps_leaders and isinstance(lock, ClaimedLock) and _is_of_leader(lock):
+            self._hold(replace(lock, count=0, last_request=""))
+        else:
+            self._free(lock, now_ms)
         return True
 
     # --- requests of claimants
@@ -219,6 +226,8 @@ class Locks:
         if not isinstance(lock, ClaimedLock):
             self._hold(replace(lock, expires_ms=now_ms + held_ms))
             return LockResult("done", lock.token, 1)
+        if not lock.count:
+            return LockResult("absent")
         self._hold(replace(_join(lock, claimant), expires_ms=now_ms + held_ms))
         return LockResult("done", lock.token, lock.count)
 
@@ -227,7 +236,7 @@ class Locks:
         lock = self._own(name, claimant, now_ms, token)
         if isinstance(lock, LockResult):
             return lock
-        if isinstance(lock, ClaimedLock):
+        if isinstance(lock, ClaimedLock) and lock.count:
             request = request_id and f"-{request_id}"
             if count := lock.count - (not request or request != lock.last_request):
                 self._hold(replace(_join(lock, claimant), count=count, last_request=request))
@@ -244,12 +253,15 @@ class Locks:
 
     # --- time and connections
 
-    def disconnect(self, links: Iterable[Link], now_ms: int, grace_ms: int, count_max: int) -> int:
+    def disconnect(
+        self, links: Iterable[Link], now_ms: int, grace_ms: int, count_max: int, *, keeps_leaders: bool = False
+    ) -> int:
         """End up to ``count_max`` claims of connections, and return their number.
 
         Args:
             grace_ms: time in which a holder can keep its lock by a request over another connection. If there is any,
                 a ``NACOS_LOCK`` keeps its whole lease, because no client renews it by itself.
+            keeps_leaders: the lock of a leader keeps its whole lease in any case.
         """
         ended = set(links)
         claims = heapq.nsmallest(count_max, {each for link in ended for each in self._by_link.get(link, {}).items()})
@@ -259,7 +271,8 @@ class Locks:
                 self._remove(self._waiters[claim])
             elif isinstance(lock, ClaimedLock) and lock.token == claim:
                 rest = [each for each in _links_of(lock) if each not in ended]
-                is_cut = not rest and (not grace_ms or lock.kind != MUTEX)
+                keeps_lease = (grace_ms and lock.kind == MUTEX) or (keeps_leaders and _is_of_leader(lock))
+                is_cut = not rest and not keeps_lease
                 expires_ms = min(lock.expires_ms, now_ms + grace_ms) if is_cut else lock.expires_ms
                 claimant = replace(lock.claimant, link=rest.pop() if rest else None)
                 self._hold(replace(lock, claimant=claimant, earlier_links=tuple(rest), expires_ms=expires_ms))
@@ -430,6 +443,10 @@ def _links_of(record: Lock | Waiter) -> tuple[Link, ...]:
     if not isinstance(record, ClaimedLock | Waiter) or record.claimant.link is None:
         return ()
     return *(record.earlier_links if isinstance(record, ClaimedLock) else ()), record.claimant.link
+
+
+def _is_of_leader(lock: ClaimedLock) -> bool:
+    return lock.kind == MUTEX and lock.claimant.is_leader
 
 
 def _is_copy(lock: ClaimedLock, claimant: Claimant, request: str, *, has_id: bool) -> bool:

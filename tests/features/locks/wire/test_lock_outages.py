@@ -131,10 +131,10 @@ def test_our_client_resumes_its_lock_after_its_lease(auth: bool, monkeypatch: py
         nacos_core.connect(cluster.address, **login) as client,
         client.locks.hold("job") as lock,
     ):
-        token, clock = lock.token, locks.monotonic_seconds
+        token, clock = lock.token, locks.uptime_seconds
         cluster.kill(0)
         cluster.advance(seconds=100)
-        monkeypatch.setattr(locks, "monotonic_seconds", lambda: clock() + 100)
+        monkeypatch.setattr(locks, "uptime_seconds", lambda: clock() + 100)
         assert not lock._is_sure()  # a block that asks would end with LockLost
         cluster.restart(0)
         wait_for(lock._is_sure)

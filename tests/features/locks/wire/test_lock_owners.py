@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.features.locks import commands
 from nacos_core.features.locks.tasks import LOCK_GRACE_MS, REMINDER_SECONDS
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
@@ -63,6 +64,31 @@ def is_cut(lock: dict[str, Any]) -> bool:
 def server() -> Iterator[nacos_core.testing.ServerNode]:
     with stopped.server() as running:
         yield running
+
+
+@pytest.mark.parametrize("is_upgraded", [True, False])
+def test_lock_of_a_leader_outlives_its_connection(server, is_upgraded: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    if not is_upgraded:  # members of the last release would free it
+        monkeypatch.setattr(commands, "LEADERS_KEEP_THEIR_LEASE", commands.LEADERS_KEEP_THEIR_LEASE + 1)
+    with Owner(server, "leader@a", "NACOS_LOCK") as a:
+        assert a.ask("ACQUIRE", expiredTime=21_000).get("outlivesConnection", False) is is_upgraded
+        assert a.ask("ACQUIRE", key="plain", owner="a")["result"]
+    wait_until(lambda: server.locks.holder("plain") is None, PATIENCE_S, lambda: "the connection is still open")
+    server.advance(seconds=20)
+    assert (server.locks.holder("k") is not None) is is_upgraded
+    server.advance(seconds=1)
+    assert server.locks.holder("k") is None
+
+
+@pytest.mark.parametrize("has_stopped", [True, False])
+def test_deposed_leader_keeps_its_lock_until_it_has_stopped(server, has_stopped: bool) -> None:
+    with Owner(server, "leader@a", "NACOS_LOCK") as a, Owner(server, "leader@b", "NACOS_LOCK") as b:
+        token = a.ask("ACQUIRE", "r-1", expiredTime=21_000)["fencingToken"]
+        assert server.locks.release("k")
+        asked = a.ask("RENEW", fencingToken=token), a.ask("ACQUIRE", "r-1"), b.ask("ACQUIRE")
+        assert [each["result"] for each in asked] == [False] * 3
+        a.ask("RELEASE", fencingToken=token) if has_stopped else server.advance(seconds=21)
+        assert b.ask("ACQUIRE")["result"]
 
 
 def test_answers_have_counts_reasons_and_the_token(server: nacos_core.testing.ServerNode) -> None:

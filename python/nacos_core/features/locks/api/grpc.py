@@ -6,12 +6,20 @@ from typing import Annotated, Final
 
 import msgspec
 
-from nacos_core.common.lock_keys import split_key
+from nacos_core.common.lock_keys import LEADER_PREFIX, split_key
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.locks import model, rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
-from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
+from nacos_core.features.locks.commands import (
+    AcquireLock,
+    CancelWait,
+    ClaimLock,
+    ReleaseLock,
+    RenewLock,
+    UnclaimLock,
+    keeps_leaders,
+)
 from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
@@ -69,6 +77,7 @@ class _Operation:
         """The user, if it may touch only its own acquisitions."""
         self._acquired = call.request.connection, (self._user, self._key)
         self._is_of_old_client = self._kind == MUTEX and lock.wait_time is None
+        self._is_of_leader = self._kind == MUTEX and (lock.owner or "").startswith(LEADER_PREFIX)
 
     def acquire(self) -> None:
         """Acquire the lock or wait for it. Clients before 3.3 get one that outlives their connection."""
@@ -157,6 +166,8 @@ class _Operation:
         """Release one acquisition. A connection that never had one, as after reconnecting, releases any of its user."""
         if token == NOT_KNOWN:
             self._answer(False)
+        elif token and self._is_of_leader:  # any other release would wait for the leader to stop
+            self._propose(UnclaimLock(self._name, self._claimant(), token), self._answer)
         elif token is not None or self._user is None or is_administrator(self._context, self._call.request):
             self._call.propose(ReleaseLock(self._key, token or 0), self._show)
         else:
@@ -211,6 +222,8 @@ class _Operation:
         fields: dict[str, object] = {"result": verdict.status == "done"}
         if verdict.token:
             fields["fencingToken"] = verdict.token
+            if self._is_of_leader and keeps_leaders(self._context.state):
+                fields["outlivesConnection"] = True
         if verdict.status in ("taken", "waiting") and (held := self._holder()):
             fields |= {"holder": held.owner, "holderId": held.claimant.name if isinstance(held, ClaimedLock) else ""}
         if not self._is_of_old_client:
