@@ -1,5 +1,6 @@
 """A value is read as its author means it, or the content is refused. A doubtful edit does not pass in silence."""
 
+from annotationlib import Format, get_annotations
 from dataclasses import dataclass, field
 from decimal import Decimal
 from itertools import permutations
@@ -152,6 +153,33 @@ def test_class_variable_may_have_a_type_of_type_checkers() -> None:
         logger: ClassVar[Logger | None] = None
 
     assert build({"a.yaml": "part.size: 0x10"}, Shop) == Shop(Part(16))
+    for kind in (Base, Shop):
+        assert "Logger" in get_annotations(kind, format=Format.STRING)["logger"], "the class is as it was"
+
+
+def test_classes_around_such_a_class_variable_keep_their_rules() -> None:
+    @dataclass
+    class Tree[Leaf]:
+        logger: ClassVar[Logger]
+        leaf: Leaf
+        sizes: dict[str, Annotated[int, msgspec.Meta(le=9)]] = field(default_factory=dict)
+
+        def __post_init__(self) -> None:
+            if self.leaf == 13:
+                raise ValueError("unlucky")
+
+    class Wood(msgspec.Struct, rename="upper", forbid_unknown_fields=True):
+        trees: list[Tree[int] | None]
+        name: str = "oak"
+
+    assert build({"a.yaml": "trees: [{leaf: '1'}]"}, Wood) == Wood([Tree(1)])
+    for content, problem in {
+        "trees: [{sizes.a: 1}]": "missing required field `leaf`",
+        "trees: [{leaf: 1, sizes.a: 10}]": "<= 9",
+        "trees: [{leaf: 13}]": "unlucky",
+        "{trees: [], other: 1}": "unknown field",
+    }.items():
+        assert problem in str(build({"a.yaml": content}, Wood).error)
 
 
 @dataclass

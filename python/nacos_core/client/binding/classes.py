@@ -1,26 +1,22 @@
 """The structure that a type asks for, whichever library has declared it."""
 
-import dataclasses
-import re
 import sys
-from annotationlib import Format, get_annotations
 from collections.abc import Collection, Iterable, Mapping
 from types import NoneType, UnionType
 from typing import (
     Annotated,
     Any,
-    ClassVar,
     Final,
     Literal,
     TypeVar,
     Union,
     get_args,
     get_origin,
-    get_type_hints,
 )
 
 import msgspec
 
+from nacos_core.client.binding.members import has_fields, list_base_arguments, list_members
 from nacos_core.formats.binding.shapes import (
     FREE,
     Choice,
@@ -35,7 +31,6 @@ from nacos_core.formats.binding.shapes import (
 )
 
 _WRAPPERS: Final = ("Required", "NotRequired", "ReadOnly", "Final")
-_CLASS_VARIABLE: Final = re.compile(r"(?:\w+\.)?ClassVar\b")
 _OWN_PARSERS: Final = ("BeforeValidator", "PlainValidator", "WrapValidator")
 """The validators of pydantic that get a value before its type is checked."""
 
@@ -82,7 +77,7 @@ class Shapes:
             return self._describe_alias(origin, parts)
         if origin in (Any, object, NoneType) or not isinstance(origin, type):
             return FREE
-        if _has_fields(origin):
+        if has_fields(origin):
             return self._describe_class(kind, origin, parts)
         return _describe_fieldless(origin, parts)
 
@@ -105,10 +100,11 @@ class Shapes:
             self._known[kind] = FREE  # for a model that contains itself
             self._known[kind] = self._list_pydantic_fields(origin)[0].shape
             return self._known[kind]
-        _simplify_class_variables(origin)
         record = self._known[kind] = Record([])
         self._records.append(record)
         variables = dict(zip(getattr(origin, "__parameters__", ()), parts, strict=False))
+        for variable, argument in list_base_arguments(origin):
+            variables.setdefault(variable, self._describe(argument, variables))
         if hasattr(origin, "__pydantic_validator__"):
             self._fill_from_pydantic(record, origin)
         elif issubclass(origin, msgspec.Struct):
@@ -129,15 +125,15 @@ class Shapes:
             record.others = "shown"
 
     def _fill_from_struct(self, record: Record, struct: Any, variables: Mapping[object, Shape]) -> None:
-        fields, config = msgspec.structs.fields(struct), struct.__struct_config__
-        record.fields = [Field([each.encode_name], self._describe(each.type, variables)) for each in fields]
+        fields, config = list_members(struct), struct.__struct_config__
+        record.fields = [Field([each.key], self._describe(each.hint, variables)) for each in fields]
         if config.tag_field is not None:
             record.fields.append(Field([config.tag_field], Single(type(config.tag))))
         record.others = "shown" if config.forbid_unknown_fields else "dropped"
 
     def _fill_from_hints(self, record: Record, kind: Any, variables: Mapping[object, Shape]) -> None:
         inherited = None if self._config is None else _configure_pydantic(kind) or self._config
-        for name, hint in _read_hints(kind):
+        for name, _, hint in list_members(kind):
             shape = self._describe(hint, variables)
             if inherited is None:
                 record.fields.append(Field([name], shape))
@@ -212,36 +208,3 @@ def _apply_metadata(shape: Shape, metadata: Iterable[object]) -> Shape:
 
 def _configure_pydantic(model: type) -> Mapping[str, Any]:
     return getattr(model, "model_config", None) or getattr(model, "__pydantic_config__", {})
-
-
-def _has_fields(kind: type) -> bool:
-    marks = ("__pydantic_validator__", "__struct_fields__", "__dataclass_fields__", "__attrs_attrs__", "__total__")
-    return any(hasattr(kind, each) for each in marks)
-
-
-def _simplify_class_variables(kind: type) -> None:
-    """Drop the type of each ``ClassVar`` that is imported only for type checkers. msgspec would fail on it."""
-    if hasattr(kind, "__pydantic_validator__"):
-        return
-    for owner in kind.__mro__:
-        try:
-            get_type_hints(owner)
-        except NameError:
-            hints = get_annotations(owner, format=Format.FORWARDREF)
-            texts = get_annotations(owner, format=Format.STRING)
-            if names := [name for name, text in texts.items() if _CLASS_VARIABLE.match(text)]:
-                owner.__annotations__ = hints | dict.fromkeys(names, ClassVar[Any])
-
-
-def _read_hints(kind: Any) -> list[tuple[str, Any]]:
-    """Return the fields of a dataclass, a class of attrs or a ``TypedDict``."""
-    try:
-        hints = get_type_hints(kind, include_extras=True)
-    except NameError:  # pydantic also resolves local names
-        hints = dict.fromkeys(get_annotations(kind, format=Format.FORWARDREF), Any)
-    if dataclasses.is_dataclass(kind):
-        variables = [name for name, each in hints.items() if isinstance(each, dataclasses.InitVar)]
-        names = [*(each.name for each in dataclasses.fields(kind)), *variables]
-    else:
-        names = [each.name for each in getattr(kind, "__attrs_attrs__", ())] or list(hints)
-    return [(name, hints.get(name, Any)) for name in names]

@@ -6,10 +6,12 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import PurePath
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import msgspec
 
+from nacos_core.client.binding.constraints import Constraints, is_of_pydantic
+from nacos_core.client.binding.twins import Twins
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.errors import SettingsError
 from nacos_core.formats.binding.model import show_name
@@ -20,17 +22,34 @@ _QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_en
 
 def make_validator[Value](schema: type[Value]) -> Callable[[object], Value]:
     """Return a function that creates an instance of ``schema``. Texts are converted to numbers and booleans."""
+    try:
+        create = _choose_library(schema)
+        constraints = Constraints(getattr(schema, "_settings_class", schema))
+    except (TypeError, NameError) as error:
+        raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
+
+    def validate(document: object) -> Value:
+        value: Any = create(document)
+        constraints.check(value.settings if hasattr(schema, "_settings_class") else value, document)
+        return cast("Value", value)
+
+    return validate
+
+
+def _choose_library(schema: Any) -> Callable[[object], object]:
     if (check := getattr(schema, "_check_document", None)) is not None:  # of the source for pydantic-settings
         return check  # type: ignore[no-any-return]
     if hasattr(schema, "__pydantic_validator__"):
         return partial(_validate_with_pydantic, schema)
+    twins = None
     try:
         kind = msgspec.inspect.type_info(schema)
-    except (TypeError, NameError) as error:
-        raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
+    except NameError:
+        twins = Twins(schema)
+        kind = msgspec.inspect.type_info(twins.schema)  # it fails again if the name is that of a field's type
     if not hasattr(kind, "fields") and not isinstance(kind, msgspec.inspect.DictType):
         raise SettingsError(f"settings need a dataclass, a msgspec struct or a pydantic model, got {schema!r}")
-    return partial(_validate_with_msgspec, schema)
+    return partial(_validate_with_msgspec, schema, twins)
 
 
 def remove_options(document: object) -> set[str]:
@@ -53,9 +72,10 @@ def remove_options(document: object) -> set[str]:
     return removed
 
 
-def _validate_with_msgspec[Value](schema: type[Value], document: object) -> Value:
+def _validate_with_msgspec(schema: type, twins: Twins | None, document: object) -> object:
     try:
-        return msgspec.convert(document, schema, strict=False, dec_hook=_convert_other)
+        value = msgspec.convert(document, twins.schema if twins else schema, strict=False, dec_hook=_convert_other)
+        return twins.restore(value) if twins else value
     except msgspec.ValidationError as error:
         text = re.sub(r"^Invalid (enum )?value .*?( - at `\$.*)?$", r"Invalid value\2", str(error))
         text = re.sub(r"(?s)(?<=unknown field `).*?(?=`(?: - at `\$.*)?$)", lambda found: show_name(found[0]), text)
@@ -65,7 +85,7 @@ def _validate_with_msgspec[Value](schema: type[Value], document: object) -> Valu
 def _convert_other(kind: type, value: object) -> object:
     if isinstance(kind, type) and issubclass(kind, PurePath) and isinstance(value, str):
         return kind(value)
-    if hasattr(kind, "__pydantic_validator__"):
+    if is_of_pydantic(kind):
         return _validate_with_pydantic(kind, value)
     raise TypeError(f"Cannot create a {getattr(kind, '__name__', kind)}")
 
