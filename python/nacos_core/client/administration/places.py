@@ -46,7 +46,6 @@ class Places:
 
     def __init__(self, remote: Remote, session: Session | None = None) -> None:
         self._remote, self._session = remote, session
-        self._kind: str | None = None
 
     async def is_own_server(self, *, over_grpc: bool = False) -> bool:
         """Return whether the server is nacos-core. Nacos has none of the searches over all namespaces.
@@ -56,9 +55,7 @@ class Places:
         """
         if over_grpc and self._session:
             return bool(await Fallback(self._session).announces_itself())
-        if self._kind is None:
-            self._kind = await self._remote.admin.identify()
-        return self._kind == "nacos-core"
+        return await self._remote.admin.identify() == "nacos-core"
 
     async def explain_missing_namespace(self) -> str:
         """Return a text if the client's namespace does not exist. The list omits those without a permission, too."""

@@ -47,6 +47,8 @@ CLIENT_CHECK_SECONDS: Final = 10.0
 """Minimum time for the answer to a check, while a server works on a long request."""
 CLIENT_RETRIES_COUNT_MAX: Final = 10
 """Retries of a write whose outcome is unknown."""
+_KIND_SECONDS: Final = 30.0
+"""A command identifies a server once. A program may run on while nacos-core takes over the address of a Nacos."""
 _ROUND_PAUSE_SECONDS: Final = 0.1
 _CHECK: Final = Request("GET", "/nacos/v3/admin/core/state/liveness")
 """Any response will do, so a Nacos need not have this path."""
@@ -94,6 +96,8 @@ class AdminApi:
         self.dialect = V3
         """The version that requests for configurations try first: the last one that a server has understood."""
         self._located: dict[ServerAddress, ServerAddress] = {}
+        self._kinds: dict[ServerAddress, tuple[str, float]] = {}
+        """The result of ``identify`` for each server, and its end."""
         self._members = Members()
         self._has_choice = len(self.servers) > 1
         self._is_pinned = False
@@ -207,8 +211,12 @@ class AdminApi:
     async def identify(self) -> str:
         """Return "nacos-core", or "Nacos" with its version; empty if no such server answers."""
         for server in self._members.sort(self.servers):
+            kind, until = self._kinds.get(server, ("", 0.0))
+            if kind and anyio.current_time() < until:
+                return kind
             with suppress(Unreachable):
                 if kind := await identify(await self._locate(server), self.tls):
+                    self._kinds[server] = kind, anyio.current_time() + _KIND_SECONDS
                     return kind
         return ""
 
