@@ -81,6 +81,16 @@ def client_clock(monkeypatch: pytest.MonkeyPatch) -> ClientClock:
     return ClientClock(monkeypatch)
 
 
+@pytest.fixture
+def skipped_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A call that has found no server skips the rest of its timeout. test_client_start.py tests that wait."""
+
+    async def give_up(*_: object) -> bool:
+        return False
+
+    monkeypatch.setattr("nacos_core.client.waiting.Waiting._connects_before", give_up)
+
+
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> Scheduling | None:
     return Scheduling(config, log) if config.getoption("dist") == "loadfile" else None

@@ -21,6 +21,7 @@ from nacos_core.client.administration.backups import Backup
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services, StoredInstance
 from nacos_core.client.administration.webhooks import WebhookSettings
+from nacos_core.client.counters import Counters
 from nacos_core.client.diagnosis import Finding
 from nacos_core.client.parts import LazyPart
 from nacos_core.common.objections import ObjectionCode
@@ -143,6 +144,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("client.naming", blocking.BlockingNamingClient, "client.naming", hidden=list_own(Services)),
             Entry("client.locks", blocking.BlockingLockClient, "client.locks"),
             Entry("LiveSettings", nacos_core.LiveSettings, "settings"),
+            Entry("Counters", Counters, "client.counters"),
             Entry("HeldLock", nacos_core.HeldLock, "lock"),
             Entry("Leader", nacos_core.Leader, "leader"),
             Entry("Changes", blocking.Changes, "changes"),

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from importlib.machinery import ModuleSpec, PathFinder
+from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import TYPE_CHECKING, Final
 
@@ -87,7 +88,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Iterator[None]
         environment.setenv("NACOS_SERVER_ADDR", server.address)
         environment.setenv("NACOS_CORE_NAMESPACE", server.namespace_id)
         environment.setenv("NACOS_NAMESPACE", server.namespace_id)
-        environment.delenv("NACOS_CORE_CACHE", raising=False)
+        resources.enter_context(_keep_clients_apart())
     yield
 
 
@@ -99,6 +100,15 @@ def pytest_exception_interact(call: pytest.CallInfo[object], report: pytest.Coll
             report.sections.append(("nacos-core", "For a server at import, set nacos_environment = true for pytest."))
         elif call.excinfo.errisinstance(errors.NotFound):
             report.sections.append(("nacos-core", "For configurations at import, set nacos_seeds = FOLDER for pytest."))
+
+
+@contextmanager
+def _keep_clients_apart() -> Iterator[None]:
+    """Keep new clients, also those of child processes, from the application's cache and from its offline folder."""
+    with TemporaryDirectory(ignore_cleanup_errors=True) as folder, pytest.MonkeyPatch.context() as environment:
+        environment.setenv("NACOS_CORE_TEST_CACHE", folder)
+        environment.delenv("NACOS_CORE_OFFLINE_FOLDER", raising=False)
+        yield
 
 
 @contextmanager
@@ -162,7 +172,8 @@ def nacos_server(_nacos_core_server: Server, pytestconfig: pytest.Config) -> Ite
         yield _nacos_core_server
         _reset_with_clients(_nacos_core_server)
     else:
-        yield _nacos_core_server.for_test()
+        with _keep_clients_apart():
+            yield _nacos_core_server.for_test()
         _nacos_core_server.reset()
 
 
@@ -182,5 +193,5 @@ def nacos_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     with _importing_unchanged():
         from nacos_core import testing
 
-    with testing.cluster(stopped_clock=pytestconfig.getini("nacos_stopped_clock")) as cluster:
+    with testing.cluster(stopped_clock=pytestconfig.getini("nacos_stopped_clock")) as cluster, _keep_clients_apart():
         yield cluster

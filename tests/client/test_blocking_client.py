@@ -133,6 +133,7 @@ def test_connect_and_open_client_take_the_same_arguments() -> None:
 # --- errors
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_error_has_its_type_and_a_short_traceback() -> None:
     with nacos_core.connect([closed_address()]) as client, pytest.raises(Unreachable) as caught:
         client.config.get("a")

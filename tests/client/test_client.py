@@ -269,6 +269,7 @@ def test_select_one_uses_weights_of_usable_instances(node: NodeThread) -> None:
 
 @pytest.mark.sweep(1)
 @pytest.mark.thorough
+@pytest.mark.usefixtures("skipped_waits")
 def test_cache_is_used_while_no_server_answers(backend: str, node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 
@@ -315,6 +316,7 @@ def test_cache_is_used_while_no_server_answers(backend: str, node: NodeThread, t
     run(backend, read)
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_damaged_cache_is_ignored(node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 
@@ -330,7 +332,7 @@ def test_damaged_cache_is_ignored(node: NodeThread, tmp_path: Path) -> None:
 
     run("trio", fill)
     node.stop()
-    (file,) = (cache / "config").iterdir()
+    (file,) = cache.glob("*/config/*")
     whole = file.read_bytes()
     of_another = whole.replace(b'"DEFAULT_GROUP","a"]', b'"DEFAULT_GROUP","b"]')
     assert of_another != whole

@@ -255,6 +255,7 @@ def test_tls_errors_name_the_remedy(server: Server, tls_node, command: Command, 
     assert "name one with --cert-file" in error(f"https://{address}", "--ca-file", folder / "ca.pem")
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_errors_of_the_client_name_its_arguments(tls_node) -> None:
     address, folder = tls_node
     for url, files, remedy in (

@@ -20,7 +20,7 @@ from support import stopped
 from support.client_runs import addresses, eventually, run
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
-from support.ports import closed_address, free_ports
+from support.ports import closed_address, cut_off, free_ports
 
 if TYPE_CHECKING:
     from nacos_core.client.blocking import BlockingClient
@@ -68,6 +68,7 @@ def naming_requests(server: Server) -> list[tuple[str, str]]:
     return [(each.kind, each.name) for each in server.requests if each.kind.startswith("naming.")]
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_select_one_survives_an_outage_without_a_cache(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url, request_timeout_seconds=PATIENCE_S) as client:
@@ -106,7 +107,7 @@ def test_select_one_survives_an_outage_without_a_cache(backend: str, node: NodeT
 def test_any_call_fills_the_cache_for_all_others(server: Server, tmp_path: Path, first_call: Callable) -> None:
     with nacos_core.connect(server.url, cache=tmp_path, request_timeout_seconds=PATIENCE_S) as client:
         first_call(client.naming)
-    with nacos_core.connect(closed_address(), cache=tmp_path) as restarted:
+    with nacos_core.connect(**cut_off(server.url), cache=tmp_path) as restarted:
         assert addresses(restarted.naming.list("payments")) == ["10.0.0.1:1", "10.0.0.2:2"]
         assert [selected_port(restarted, clusters=each) for each in ("", "a", "b")] == [1, 1, None]
 

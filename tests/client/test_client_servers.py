@@ -20,6 +20,7 @@ from support.patience import PATIENCE_S
 from support.ports import closed_address
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_client_restores_state_after_server_restart(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with AsyncExitStack() as stack:
@@ -67,6 +68,7 @@ def test_client_uses_next_server_after_failure(backend: str, node: NodeThread, t
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("skipped_waits")
 def test_unreachable_server_is_reported(backend: str) -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))
@@ -94,6 +96,7 @@ def test_unreachable_server_is_reported(backend: str) -> None:
 
 
 @pytest.mark.parametrize("greeting", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\0" * 100])
+@pytest.mark.usefixtures("skipped_waits")
 def test_other_protocol_is_reported_as_unreachable(greeting: bytes) -> None:
     async def serve(stream: Any) -> None:
         async with stream:

@@ -85,6 +85,9 @@ class SessionWithoutWatches:
         self.names = ["shop", "other"]
         self.requests: list[str] = []
 
+    async def keep_trying(self, ask: Any) -> Any:
+        return await ask()
+
     async def request(self, type: str, *_: object) -> Any:
         self.requests.append(type)
         raise ServerRefused("RequestHandler Not Found", 302)

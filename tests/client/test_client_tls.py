@@ -105,6 +105,7 @@ async def test_calls_name_the_scheme_of_the_connection(scheme: str) -> None:
     assert dict(calls[0].headers)[":scheme"] == scheme
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_untrusted_certificate_is_reported(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with tls_proxy(node) as (url, offset), open_client(url, grpc_port_offset=offset) as client:
@@ -118,6 +119,7 @@ def test_untrusted_certificate_is_reported(backend: str, node: NodeThread) -> No
     run(backend, work)
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_server_without_tls_is_reported(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url.replace("http:", "https:"), ca_file=CERTIFICATE) as client:

@@ -25,7 +25,7 @@ from nacos_core.formats.binding.model import Unbindable
 from nacos_core.integrations.pydantic import ConfigSource
 from support import stopped
 from support.patience import PATIENCE_S, wait_until
-from support.ports import closed_address, free_ports
+from support.ports import cut_off, free_ports
 from support.settings import build, refuse
 
 
@@ -209,7 +209,9 @@ def test_layers_are_merged_and_each_of_them_reloads(server, client, caplog) -> N
 
 
 def test_start_without_a_valid_content_raises(server, client) -> None:
-    with pytest.raises(nacos_core.NotFound, match=r"no configuration a\.yaml in the namespace public"):
+    with pytest.raises(
+        nacos_core.NotFound, match=r"no configuration a\.yaml in the group DEFAULT_GROUP of the namespace public$"
+    ):
         client.config.live("a.yaml", Database)
     assert client.config.live("a.yaml", Database, optional=True).value == Database()
     server.config.publish("b", "pool: 2")
@@ -445,6 +447,32 @@ def test_start_from_the_cache_warns_and_survives_a_change_of_folder(tmp_path, mo
         with nacos_core.connect(server.address, cache="cache") as client:
             monkeypatch.chdir("other")
             client.config.live("a.yaml", Orders)
-    with nacos_core.connect(closed_address(), cache=tmp_path / "cache") as client:
+    with nacos_core.connect(**cut_off(server.address), cache=tmp_path / "cache") as client:
         assert client.config.live("a.yaml", Orders).value.fee == 1
     assert "starting with the cached settings a.yaml" in caplog.text
+
+
+def test_versions_are_those_of_the_value_in_use(nacos_client: nacos_core.BlockingClient, caplog) -> None:
+    def apply(value: dict) -> None:
+        seen.append(settings.versions)
+        assert value["pool"] < 3
+
+    caplog.set_level("INFO", "nacos_core.client.live")
+    publish, seen = nacos_client.config.publish, []
+    first = publish("a.yaml", "pool: 1")
+    settings = nacos_client.config.live(["a.yaml", "b.yaml"], dict, optional=True, on_change=apply)
+    assert settings.versions == {"a.yaml": first}
+    assert caplog.messages == [f"loaded the settings a.yaml ({first}), b.yaml (absent)"]
+    second = publish("b.yaml", "pool: 2")
+    wait_until(lambda: seen)
+    publish("b.yaml", "pool: 3")
+    wait_until(lambda: settings.error)
+    assert settings.versions == seen[0] == {"a.yaml": first, "b.yaml": second} != seen[1]
+
+
+def test_missing_configuration_is_named_with_the_group_that_has_it(nacos_client: nacos_core.BlockingClient) -> None:
+    nacos_client.config.publish("other.yaml", "a: 1", group="BILLING")
+    with pytest.raises(
+        nacos_core.NotFound, match=r"other\.yaml in the group DEFAULT_GROUP of .*; it exists in .*BILLING"
+    ):
+        nacos_client.config.live("other.yaml", dict)

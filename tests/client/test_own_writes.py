@@ -55,6 +55,8 @@ async def test_read_is_repeated_while_nacos_stores_a_version(autojump_clock: obj
             raise refusals.pop()
         return response_type(content="new")
 
-    client = ConfigClient(SimpleNamespace(request=request), Cache(None), "public")  # type: ignore[arg-type]
+    client = ConfigClient(
+        SimpleNamespace(request=request, keep_trying=lambda ask, *_, **__: ask()), Cache(None), "public"
+    )  # type: ignore[arg-type]
     with pytest.raises(ServerRefused, match="being modified") if refusals_count > 3 else nullcontext():
         assert (await client.get("a")).content == "new"

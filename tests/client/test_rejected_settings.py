@@ -13,7 +13,7 @@ from nacos_core import InvalidSettings, SettingsError
 from nacos_core.client import live
 from support import stopped
 from support.patience import PATIENCE_S, wait_until
-from support.ports import closed_address
+from support.ports import cut_off
 
 NAME = "db.yaml"
 OFFLINE = {"request_timeout_seconds": 0.2}
@@ -59,7 +59,7 @@ def test_rejected_version_is_not_in_use_also_after_restarts(server, tmp_path, ca
         assert errors.get(timeout=PATIENCE_S) is settings.error
         assert (settings.value.password, str(settings.error)) == ("first", f"invalid settings in {NAME}: {reason}")
         wait_until(lambda: [each.reason for each in client.config.delivery(NAME).clients] == [reason])
-    with nacos_core.connect(closed_address(), cache=tmp_path, **OFFLINE) as client:
+    with nacos_core.connect(**cut_off(server.address), cache=tmp_path, **OFFLINE) as client:
         assert client.config.live(NAME, Database).value.password == "first"
     with nacos_core.connect(server.address, cache=tmp_path) as client:
         settings = client.config.live(NAME, Database, **callbacks)
@@ -93,7 +93,7 @@ def test_start_fails_if_no_value_passes_the_check(server, tmp_path, caplog) -> N
         with pytest.raises(SettingsError, match="check must be a function, got a bool"):
             client.config.live(NAME, Database, check=True)
     with (
-        nacos_core.connect(closed_address(), cache=tmp_path, **OFFLINE) as client,
+        nacos_core.connect(**cut_off(server.address), cache=tmp_path, **OFFLINE) as client,
         pytest.raises(InvalidSettings, match="check raised ConnectionError"),
     ):
         client.config.live(NAME, Database, check=log_in)
@@ -117,7 +117,7 @@ def test_value_reaches_the_cache_if_on_change_ends_the_client(server, tmp_path) 
         client.config.live(NAME, Database, on_change=lambda new: (changes.put(new), time.sleep(0.05)))
         server.config.publish(NAME, "password: second")
         changes.get(timeout=PATIENCE_S)
-    with nacos_core.connect(closed_address(), cache=tmp_path, **OFFLINE) as client:
+    with nacos_core.connect(**cut_off(server.address), cache=tmp_path, **OFFLINE) as client:
         assert client.config.live(NAME, Database).value.password == "second"
 
 

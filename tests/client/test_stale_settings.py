@@ -96,6 +96,7 @@ def test_each_loss_of_the_server_has_one_warning_and_one_recovery(node: NodeThre
     assert len(log.warnings) == 2
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_client_without_watches_only_raises_errors(log: Log) -> None:
     with connect(closed_address()) as client:
         for call in (client.config.get, client.naming.select_one, lambda name: client.config.live(name, dict)):

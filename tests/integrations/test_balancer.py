@@ -120,3 +120,13 @@ def test_only_unreachable_instances_exceed_the_share(nacos_client: Any, failure:
     for _ in range(2000):
         send(balancer, lambda port: failure if port <= 5 else None)
     assert len(count_ports(balancer)) == left_count
+
+
+def test_client_counts_the_retries_and_bans_of_all_its_balancers(nacos_client: nacos_core.BlockingClient) -> None:
+    register(nacos_client, 1, 1)
+    first, second = Balancer(nacos_client), Balancer(nacos_client)
+    send(first, lambda port: None)
+    assert nacos_client.counters == (0, 0, 0)
+    for balancer in (first, first, second):  # the second call finds both instances banned already
+        send(balancer, lambda port: Failure.NOT_SENT)
+    assert nacos_client.counters._asdict() == {"reconnections": 0, "retries": 3, "bans": 4}

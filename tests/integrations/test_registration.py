@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from support.node_thread import NodeThread
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_or_later_registers_when_a_server_responds(node: NodeThread) -> None:
     node.stop()
     with nacos_core.connect(node.url) as client:

@@ -36,7 +36,7 @@ def test_example_of_client_runs(tmp_path: Path) -> None:
         output = run(read_example("client.md").replace("127.0.0.1:8848", node.url), tmp_path)
     assert output.startswith("greeting: hi False\n")
     assert "10.0.0.7" in output
-    assert (tmp_path / "nacos-cache" / "config").exists()
+    assert list(tmp_path.glob("nacos-cache/*/config"))
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import random
 import socket
 from collections import deque
 from itertools import islice
+from typing import Any
 
 PORTS = [port for first in range(11_000, 19_000, 2000) for port in range(first, first + 1000, 4)]
 """HTTP ports whose nodes do not overlap. They are below the ports of outgoing connections and of `--port 0`."""
@@ -56,3 +57,9 @@ def closed_address() -> str:
         bound.bind(("127.0.0.1", port + offset))
         atexit.register(bound.close)  # without listen(), the system refuses connections
     return f"127.0.0.1:{port}"
+
+
+def cut_off(address: str) -> dict[str, Any]:
+    """Return the arguments for a client that has the address of a running node, but finds its gRPC port closed."""
+    port, closed_port = (int(each.rpartition(":")[2]) for each in (address, closed_address()))
+    return {"servers": address, "grpc_port_offset": closed_port - port}

@@ -250,6 +250,30 @@ def test_server_starts_early_only_with_the_option(tmp_path: Path) -> None:
     assert "1 passed" in run_pytest(tmp_path, "-k", "namespace", "-onacos_environment=true", "-onacos_namespace=dev")
 
 
+CACHING = """
+import nacos_core, pytest
+
+def start(server):
+    with nacos_core.connect(server.url, namespace=server.namespace_id, cache="nacos-cache") as client:
+        return client.config.live("shop.yaml", dict).value
+
+def test_start_from_the_cache(nacos_server):
+    nacos_server.config.publish("shop.yaml", "payments: fake")
+    assert start(nacos_server) == {"payments": "fake"}
+    nacos_server.faults.delay("config.get", 3600)
+    with nacos_core.connect(nacos_server.url, namespace=nacos_server.namespace_id, cache="nacos-cache",
+                            request_timeout_seconds=0.1) as client:
+        assert client.config.get("shop.yaml").is_stale
+"""
+
+
+@pytest.mark.parametrize("option", ["true", pytest.param("false", marks=pytest.mark.thorough)])
+def test_tests_leave_the_folders_of_the_application_alone(option: str, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("NACOS_CORE_OFFLINE_FOLDER", "absent")
+    assert "1 passed" in run_pytest(tmp_path, f"-onacos_environment={option}", test_caching=CACHING)
+    assert not (tmp_path / "nacos-cache").exists()
+
+
 REWRITTEN = """
 import sys, other.part
 

@@ -100,11 +100,12 @@ def test_cache_keeps_names_that_windows_reserves_or_folds(closed_port: int) -> N
                 online.config.get(name)
         online.naming.register("prn.orders", "10.0.0.7", 80)
         online.naming.list("prn.orders")
-    files = [each.name for each in Path("cache").glob("*/*")]
+        port = int(online.server.rpartition(":")[2])
+    files = [each.name for each in Path("cache").glob("*/*/*")]
     assert len(files) == len(names) + 1
     assert not (IS_WINDOWS and any(map(is_reserved, files)))
     with (
-        connect_to(f"127.0.0.1:{closed_port}", cache="cache", request_timeout_seconds=0.2) as offline,
+        nacos_core.connect(cache="cache", grpc_port_offset=closed_port - port, request_timeout_seconds=0.2) as offline,
         ThreadPoolExecutor(len(names)) as threads,
     ):
         found = threads.map(offline.config.get, names)
@@ -119,7 +120,7 @@ def test_cache_replaces_a_file_that_a_reader_has_open(
     with nacos_core.connect(cache="cache", request_timeout_seconds=PATIENCE_S) as cached:
         client.config.publish("a.txt", "old")
         cached.config.get("a.txt")
-        (file,) = Path("cache").glob("*/*")
+        (file,) = Path("cache").glob("*/*/*")
         reader, replace = file.open("rb"), os.replace
 
         def replace_then_close(source: str, target: Path) -> None:
@@ -152,7 +153,7 @@ def test_cache_without_write_access_delays_no_read(
     with nacos_core.connect(cache="cache", request_timeout_seconds=PATIENCE_S) as cached:
         assert [cached.config.get("a.txt").content for _ in range(3)] == ["1"] * 3
     assert 3 <= len(tries) <= tries_count_max
-    assert list(Path("cache").glob("*/*")) == []
+    assert list(Path("cache").glob("*/*/*")) == []
 
 
 def test_failed_replacement_leaves_only_the_old_file() -> None:

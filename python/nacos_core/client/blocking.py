@@ -4,7 +4,6 @@ The asynchronous client runs in a thread of its own. The methods here pass their
 """
 
 import asyncio
-import atexit
 import logging
 import os
 import random
@@ -18,11 +17,12 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from nacos_core import limits
-from nacos_core.client import threads, uwsgi
+from nacos_core.client import hooks, threads
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
+from nacos_core.client.counters import Counters, Tally
 from nacos_core.client.errors import ClientClosed
-from nacos_core.client.live import LiveSettings
+from nacos_core.client.live import LiveSettings, Owner
 from nacos_core.client.locks import LockClient
 from nacos_core.client.opening import Client, import_all, open_client
 from nacos_core.client.parts import LazyPart
@@ -31,7 +31,6 @@ from nacos_core.client.threads import Outcome
 from nacos_core.common.blocking_methods import Changes as Changes
 from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_items, blocking_iterator
 from nacos_core.errors import NacosCoreError
-from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.access import BlockingAccess
@@ -65,10 +64,11 @@ _CLOSED: Final = "this client is closed"
 _STOPPED: Final = "this client has stopped after an error"
 
 
-class _Background:
+class _Background(Owner):
     """An asynchronous client in a thread of its own."""
 
     end_error: type[Exception] = ClientClosed
+    calls_in_thread = True
     _loop: threads.Loop
     _native_id = 0
 
@@ -89,7 +89,7 @@ class _Background:
         self._calls: set[asyncio.Task[Any]] = set()
         self.loops: list[threads.Loop] = []
         """The event loop, once it exists."""
-        threads.note_program(is_forked=bool(inherited))
+        hooks.note_program(is_forked=bool(inherited))
         self._thread = threads.Thread(self._run, "nacos-core client")
 
     @property
@@ -122,7 +122,7 @@ class _Background:
             error = (self._end or ClientClosed(_CLOSED)) if task.cancelled() else task.exception()
             outcome.set(None if error else task.result(), error)
 
-        _notice_fork()
+        hooks.notice_fork()
         if threading.get_native_id() == self._native_id:
             work.close()
             raise RuntimeError("a callback for progress runs in the thread of the client, so it cannot call the client")
@@ -139,15 +139,14 @@ class _Background:
                 with suppress(RuntimeError):  # the loop is closed
                     self._loop.call_soon_threadsafe(lambda: tasks[0].cancel())
 
-    def adopt(self, settings: LiveSettings[Any]) -> None:
-        """Let any thread close settings that this client reloads."""
-        stop_in_loop = settings._stop
+    def notice_fork(self) -> None:
+        """Handle a fork that was made in C."""
+        hooks.notice_fork()
 
-        def stop() -> None:
-            with suppress(RuntimeError):  # the loop is closed
-                self._loop.call_soon_threadsafe(stop_in_loop)
-
-        settings._stop = stop
+    def call_in_loop(self, call: Callable[[], object]) -> None:
+        """Pass a call of any thread to the event loop, unless that has ended."""
+        with suppress(RuntimeError):
+            self._loop.call_soon_threadsafe(call)
 
     def stop(self, timeout_seconds: float | None = None) -> None:
         """Close the client and wait for the end of its thread."""
@@ -170,7 +169,7 @@ class _Background:
     def _run(self) -> None:
         self._native_id = threading.get_native_id()
         try:
-            if self._inherited and threads.may_be_patched():
+            if self._inherited and hooks.may_be_patched():
                 self._is_needed.wait(_PATCH_SECONDS)
             self._loop = threads.Loop()
             self.loops.append(self._loop)
@@ -181,16 +180,15 @@ class _Background:
             if self._started.is_set or self._inherited:
                 _logger.exception("the client has stopped after an unexpected error")
             for settings in self._inherited:
-                settings._is_closed = True  # so they are stale
+                settings.close()  # so they are stale
             self._started.set(error=error)
 
     async def _serve(self) -> None:
         try:
             async with self._open() as client:
-                client.config._calls_in_thread = client.locks._calls_in_thread = True
+                client.config._owner, client.locks._calls_in_thread = self, True
                 for settings in self._inherited:
                     client.config._reload(settings)
-                    self.adopt(settings)
                 self._started.set(client)
                 await self._stop.wait()
         finally:
@@ -230,8 +228,6 @@ class BlockingConfigClient(_Part[Configurations]):
         self._live: list[LiveSettings[Any]] = []
 
     def _remember(self, settings: LiveSettings[Any]) -> None:
-        self._background().adopt(settings)
-        settings._notice_fork = _notice_fork
         self._live = [*(each for each in self._live if not each._is_closed), settings]
 
     get = blocking(Configurations.get)
@@ -331,17 +327,18 @@ class BlockingClient(Unpicklable):
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
         if not callable(open):
             raise TypeError("create a client with nacos_core.connect(ADDRESS)")
-        _notice_fork()
-        uwsgi.follow_forks(_find_loops, _notice_fork)
+        hooks.notice_fork()
+        hooks.install()
         self._open = open
         self._lock = threads.new_lock()
         self._is_closed = False
+        self._tally = Tally()
         self._background: _Background | None = _Background(open)
         self.namespace = self._background.client.namespace
         self.config = BlockingConfigClient(self._running, self.namespace)
         self.naming = BlockingNamingClient(self._running, lambda client: client.naming, self.namespace)
         self.locks = BlockingLockClient(self._running, lambda client: client.locks, self.namespace)
-        _open_clients.add(self)
+        hooks.open_clients.add(self)
 
     def __repr__(self) -> str:
         state = " closed" if self._is_closed else ""
@@ -358,18 +355,24 @@ class BlockingClient(Unpicklable):
     @property
     def server(self) -> str | None:
         """Return the URL of the connected server; None if there is no connection."""
-        _notice_fork()
+        hooks.notice_fork()
         return None if self._background is None else self._background.client.server
+
+    @property
+    def counters(self) -> Counters:
+        """Return the numbers of reconnections, retries and bans so far. A forked process begins at 0."""
+        hooks.notice_fork()
+        return self._tally.read(0 if self._background is None else self._background.client._session.connections_count)
 
     def close(self) -> None:
         """Deregister the ephemeral instances of this client, and close the connection. Pending calls fail."""
         self._close(None)
 
     def _close(self, timeout_seconds: float | None, error: BaseException | None = None) -> None:
-        _notice_fork()
+        hooks.notice_fork()
         with self._lock:
             self._is_closed = True
-            _open_clients.discard(self)
+            hooks.open_clients.discard(self)
         if self._background is not None:
             if client := self._background.opened:
                 client.naming._note_end(error)
@@ -386,7 +389,7 @@ class BlockingClient(Unpicklable):
         return getattr(module, f"Blocking{name}")(find)
 
     def _running(self) -> _Background:
-        _notice_fork()
+        hooks.notice_fork()
         if self._background is not None:
             return self._background
         with self._lock:
@@ -396,65 +399,26 @@ class BlockingClient(Unpicklable):
                 self._background = _Background(self._open)
             return self._background
 
+    def _list_loops(self) -> list[hooks.Loop]:
+        return [] if (background := self._background) is None else list(background.loops)
+
+    def _close_at_exit(self) -> None:
+        self._close(_EXIT_SECONDS, getattr(sys, "last_value", None))  # an uncaught exception
+
     def _abandon_after_fork(self) -> None:
-        self._lock = threads.new_lock()
+        self._lock, self._tally = threads.new_lock(), Tally()
         if self._background is not None:
             self._background.abandon_after_fork()
             self._background = None
         for each in self.config._live:
-            each._stop, each._process_id = lambda: None, os.getpid()
+            each._leave_parent()
         # Connect at once if there are settings: a worker may only read them, and never call the client.
         if inherited := [each for each in self.config._live if not each._is_closed]:
             self._background = _Background(self._open, inherited)
 
 
-_open_clients: Final[set[BlockingClient]] = set()
-_process_id = os.getpid()
-_fork_locks: Final[dict[int, threading.RLock]] = {}
 _abandoned: Final[list[_Background]] = []
 """Clients of the parent process. The garbage collector would run their cleanup here."""
-
-
-def _find_loops() -> list[threads.Loop]:
-    return [loop for client in list(_open_clients) if client._background for loop in client._background.loops]
-
-
-def _pause_all() -> None:
-    for loop in _find_loops():
-        loop.pause()
-
-
-def _close_all(**_: object) -> None:
-    for client in list(_open_clients):
-        client._close(_EXIT_SECONDS, getattr(sys, "last_value", None))  # an uncaught exception
-
-
-def _notice_fork() -> None:
-    """Handle a fork that was made in C, as by uWSGI. Python runs no hooks for it."""
-    if os.getpid() != _process_id:
-        with _fork_locks.setdefault(os.getpid(), threads.new_lock()):  # the parent's may be held for ever
-            if os.getpid() != _process_id:
-                _abandon_all_after_fork()
-
-
-def _follow_fork() -> None:
-    global _process_id
-    _process_id = 0  # in a new namespace, the child may have the id of its parent
-    _notice_fork()
-
-
-def _abandon_all_after_fork() -> None:
-    global _process_id
-    threads.resume_loops()
-    for client in list(_open_clients):
-        client._abandon_after_fork()
-    _process_id = os.getpid()
-    if signals := sys.modules.get("celery.signals"):  # its workers end without the handlers of ``atexit``
-        signals.worker_process_shutdown.connect(_close_all)
-
-
-atexit.register(_close_all)
-PLATFORM.register_at_fork(before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_follow_fork)
 
 
 def connect(
@@ -473,13 +437,14 @@ def connect(
     application: str | None = None,
     labels: Mapping[str, str] | None = None,
     context: str | bool = False,
+    offline_folder: str | os.PathLike[str] | None = None,
 ) -> BlockingClient:
     """Connect to a cluster until the end of the ``with`` block, ``close()``, or the end of the program.
 
     The function returns immediately, even if no server responds. The client connects in the background and reconnects
     after each failure. All threads may use it at the same time.
 
-    Address, namespace, login, cache and files for TLS that are None come from the environment (client.md). The
+    Address, namespace, login, folders and files for TLS that are None come from the environment (client.md). The
     defaults are ``http://127.0.0.1:8848`` and the namespace ``public``.
 
     Args:
@@ -496,6 +461,8 @@ def connect(
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
         context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
             arguments nor the environment give. A variable must not contradict the server or namespace of a named one.
+        offline_folder: read configurations and services from this folder, in the form of ``dev --seed``, and use
+            neither a server nor the cache. Writes raise ``Unreachable``, and locks ``NotSupported``.
 
     Raises:
         SettingsError: an argument is invalid.
@@ -517,6 +484,7 @@ def connect(
         application=application,
         labels=labels,
         context=context,
+        offline_folder=offline_folder and os.path.abspath(offline_folder),
     )
     try:
         return BlockingClient(open)

@@ -11,7 +11,7 @@ from nacos_core.client.binding import edits
 from nacos_core.client.binding.classes import Shapes
 from nacos_core.client.binding.validation import make_validator, remove_options
 from nacos_core.client.errors import InvalidSettings
-from nacos_core.client.model import Config, Format, Layers, Refusal
+from nacos_core.client.model import Built, Config, Format, Layers, Refusal
 from nacos_core.errors import SettingsError
 from nacos_core.formats.binding import documents
 from nacos_core.formats.binding.binder import Binder, Entry, Remark
@@ -64,14 +64,6 @@ class _Binding(NamedTuple):
     read: dict[str, list[Property]]
     """By the names of the layers, like ``unread``."""
     unread: dict[str, list[Property]]
-
-
-class Built[Value](NamedTuple):
-    """Valid settings."""
-
-    value: Value
-    warnings: dict[str, str]
-    """One line for the publisher of each layer that has any."""
 
 
 class Builder[Value]:

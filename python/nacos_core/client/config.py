@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -12,8 +12,8 @@ from anyio.abc import TaskGroup
 
 from nacos_core import limits
 from nacos_core.client.cache import Cache
-from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
-from nacos_core.client.live import LiveSettings
+from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused
+from nacos_core.client.live import LiveSettings, Owner
 from nacos_core.client.model import Config as Config
 from nacos_core.client.model import Format, Layers
 from nacos_core.client.outages import Outages, lengthen_pause
@@ -43,6 +43,8 @@ _BUSY_TRIES: Final = 20
 _BUSY_PAUSE_SECONDS: Final = 0.05
 _HANDLING_SECONDS: Final = 10.0
 """A later exception in the block of a watch is not held against the version."""
+_HINT_SECONDS: Final = 2.0
+"""A hint needs the HTTP port, which a firewall may hide from applications."""
 _PROGRAM: Final = "program"
 """Owner of the verdicts that are not those of live settings."""
 
@@ -95,8 +97,7 @@ class ConfigClient:
 
     def __init__(self, session: Session, cache: Cache, namespace: str, tasks: TaskGroup | None = None) -> None:
         self._tasks = tasks
-        self._calls_in_thread = False
-        """The callbacks of settings may block."""
+        self._owner = Owner()
         self._session = session
         self._requests: Requests = session
         self._cache = cache
@@ -122,16 +123,18 @@ class ConfigClient:
         """Return the current configuration, or the cached one if no server responds; None if it does not exist.
 
         Raises:
-            Unreachable: no server responds, and the configuration is not in the cache.
+            Unreachable: no server has responded within the timeout, and the configuration is not in the cache.
             ServerRefused: the server refused the request.
         """
-        try:
-            return await self._own_writes.read((group, data_id), partial(self._query, data_id, group))
-        except Unreachable:
+        return await self._get(data_id, group)
+
+    async def _get(self, data_id: str, group: str, *, is_needed: bool = True) -> Config | None:
+        async def recall() -> Config | None:
             cached = await self._cache.load(_CACHE, (self._namespace, group, data_id), Config)
-            if cached is None:
-                raise
-            return msgspec.structs.replace(cached, is_stale=True)
+            return None if cached is None else msgspec.structs.replace(cached, is_stale=True)
+
+        ask = partial(self._own_writes.read, (group, data_id), partial(self._query, data_id, group))
+        return await self._session.keep_trying(ask, recall, is_needed=is_needed)
 
     async def publish(
         self,
@@ -196,9 +199,7 @@ class ConfigClient:
             "additionMap": {name: value for name, value in more.items() if value is not None},
         }
         try:
-            await self._requests.request(
-                "ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False, more_headers=headers
-            )
+            await self._write("ConfigPublishRequest", fields, headers)
         except ClientError as error:
             if isinstance(error, CasMismatch) and not create_only:
                 raise
@@ -218,8 +219,12 @@ class ConfigClient:
             Unreachable, OutcomeUnknown, ServerRefused: as ``publish``.
         """
         fields = self._names(data_id, group) | ({"changeMessage": message} if message else {})
-        await self._requests.request("ConfigRemoveRequest", fields, GrpcResponse, is_repeatable=False)
+        await self._write("ConfigRemoveRequest", fields)
         self._own_writes.note((group, data_id), lambda config: config is None)
+
+    async def _write(self, type: str, fields: dict[str, object], headers: dict[str, str] | None = None) -> None:
+        send = partial(self._requests.request, type, fields, GrpcResponse, is_repeatable=False, more_headers=headers)
+        await self._session.keep_trying(send)
 
     @asynccontextmanager
     async def watch(self, data_id: str, *, group: str = DEFAULT_GROUP) -> AsyncIterator[LatestValue[Config | None]]:
@@ -324,12 +329,20 @@ class ConfigClient:
             if callback is not None and not callable(callback):
                 raise SettingsError(f"{name} must be a function, got a {type(callback).__name__}")
         settings = LiveSettings(
-            builder, group=group, check=check, on_change=on_change, initial=initial, on_error=on_error
+            builder, self._owner, group=group, check=check, on_change=on_change, initial=initial, on_error=on_error
         )
-        settings._calls_in_thread = self._calls_in_thread
         await settings._load(self, self._cache, self._namespace)
         self._reload(settings)
         return settings
+
+    async def _hint_at(self, data_id: str, group: str) -> str:
+        """Return the end of the message for a missing configuration: where it exists, as far as the user may see."""
+        from nacos_core.client.administration.places import Places
+
+        with anyio.move_on_after(_HINT_SECONDS), suppress(NacosCoreError):
+            hint = await Places(self._session.remote, self._session).explain_miss(data_id, group)
+            return hint and f"; {hint}"
+        return ""
 
     def _reload(self, settings: LiveSettings[Any]) -> None:
         assert self._tasks is not None, "open_client gives its tasks"

@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -12,10 +11,8 @@ from nacos_core.common.wording import PYTHON, Message
 from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown, for_python
 from nacos_core.errors import ClientError as ClientError
 from nacos_core.errors import ServerRefused as ServerRefused
-
-if TYPE_CHECKING:
-    from nacos_core.results.applies import Plan
-    from nacos_core.results.naming import DrainReport
+from nacos_core.results.applies import Plan
+from nacos_core.results.naming import DrainReport
 
 
 class Unreachable(ClientError):

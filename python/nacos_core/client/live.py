@@ -4,7 +4,7 @@ import logging
 import os
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 import anyio
 import anyio.lowlevel
@@ -14,7 +14,7 @@ from nacos_core.client import reasons
 from nacos_core.client.cache import Cache
 from nacos_core.client.callbacks import CallbackExit, call_back
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
-from nacos_core.client.model import Config, Layers, Refusal
+from nacos_core.client.model import Built, Config, Layers, Refusal
 from nacos_core.client.outages import Outages
 from nacos_core.client.processes import Unpicklable
 from nacos_core.client.reports import Reporter, Verdict
@@ -22,10 +22,6 @@ from nacos_core.client.threads import run_sync
 from nacos_core.common.back_off import lengthen
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
-
-if TYPE_CHECKING:
-    from nacos_core.client.building import Builder, Built
-
 
 CLIENT_CALLBACK_SECONDS: Final = 30.0
 """Time after which a callback that has not returned makes its settings stale, because later changes wait for it."""
@@ -43,20 +39,50 @@ _CLOSING_SECONDS: Final = 0.5
 _logger = logging.getLogger(__name__)
 
 
+class Owner:
+    """The client as its settings need it. This is an asynchronous one, and a blocking client has a subclass."""
+
+    calls_in_thread = False
+    """Callbacks may block."""
+
+    def notice_fork(self) -> None:
+        """Find out whether this process is a forked one."""
+
+    def call_in_loop(self, call: Callable[[], object]) -> None:
+        """Call a function in the event loop of the client."""
+        call()
+
+
 class Source(Protocol):
     """The configurations of a client."""
 
     _reporter: Reporter
+    _owner: Owner
 
     @property
     def _outages(self) -> Outages: ...
 
-    async def get(self, data_id: str, *, group: str) -> Config | None:
-        """See ``ConfigClient.get``."""
+    async def _get(self, data_id: str, group: str, *, is_needed: bool) -> Config | None: ...
+
+    async def _hint_at(self, data_id: str, group: str) -> str: ...
 
     def _follow(
         self, settings: Hashable, known: Sequence[tuple[str, str, Config | None]]
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
+
+
+class Recipe[Value](Protocol):
+    """A ``Builder``, whose parsers most commands do without."""
+
+    names: list[str]
+    optional: set[str]
+
+    @property
+    def cache_name(self) -> str:
+        """Return what tells these settings from others of the same configurations."""
+
+    def build(self, layers: Layers, good: Layers = ()) -> Built[Value] | Refusal:
+        """Return the settings, or why there are none."""
 
 
 class LiveSettings[Value](Unpicklable):
@@ -67,7 +93,8 @@ class LiveSettings[Value](Unpicklable):
 
     def __init__(
         self,
-        builder: Builder[Value],
+        builder: Recipe[Value],
+        owner: Owner,
         *,
         group: str,
         check: Callable[[Value], object] | None,
@@ -85,6 +112,8 @@ class LiveSettings[Value](Unpicklable):
         """The versions that were tried last."""
         self._good: Layers = ()
         """The versions of ``value``."""
+        self._in_use: Layers = ()
+        """The same, but already the new ones while ``on_change`` runs."""
         self._warnings: dict[str, str] = {}
         """About these versions, by their names."""
         self._verdicts: dict[tuple[str, str], Verdict] = {}
@@ -94,9 +123,9 @@ class LiveSettings[Value](Unpicklable):
         self._outages = Outages()
         """Those of the client that reloads the settings."""
         self._process_id = os.getpid()
-        self._calls_in_thread = False
-        self._notice_fork: Callable[[], None] = lambda: None
-        self._stop: Callable[[], object] = lambda: None
+        self._owner = owner
+        self._scope: anyio.CancelScope | None = None
+        """Of the task that reloads the settings in this process."""
 
     def __repr__(self) -> str:
         return f"<nacos_core.LiveSettings of {', '.join(self._names)}>"  # the value may hold secrets
@@ -104,12 +133,21 @@ class LiveSettings[Value](Unpicklable):
     @property
     def value(self) -> Value:
         """Return the last valid settings. A reload replaces them, so read them once for values that belong together."""
-        self._notice_fork()
+        self._owner.notice_fork()
         return self._value
 
     @value.setter
     def value(self, value: Value) -> None:
         self._value = value
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """Return the MD5 of each configuration that ``value`` comes from, by its name in the call of ``live``.
+
+        An optional configuration that does not exist is left out.
+        """
+        self._owner.notice_fork()
+        return {name: each.md5 for name, each in zip(self._names, self._in_use, strict=True) if each is not None}
 
     @property
     def is_stale(self) -> bool:
@@ -118,14 +156,20 @@ class LiveSettings[Value](Unpicklable):
         That is so while no server responds, while the server denies access, and after ``close``. Invalid content sets
         ``error`` instead.
         """
-        self._notice_fork()
+        self._owner.notice_fork()
         is_orphan = os.getpid() != self._process_id  # only ``connect`` follows a fork
         return self._is_closed or is_orphan or self._outages.is_lost(self)
 
     def close(self) -> None:
         """Stop reloading; ``value`` stays. Closing the client does the same."""
+        self._owner.notice_fork()
         self._is_closed = True
-        self._stop()
+        if self._scope is not None:
+            self._owner.call_in_loop(self._scope.cancel)
+
+    def _leave_parent(self) -> None:
+        """Belong to this forked process, whose client will start the settings anew."""
+        self._scope, self._process_id = None, os.getpid()
 
     async def _load(self, source: Source, cache: Cache, namespace: str) -> None:
         """Set the first value: from the servers, or else the last valid one in the cache."""
@@ -134,10 +178,13 @@ class LiveSettings[Value](Unpicklable):
         if self._check is not None:
             self._checked = await cache.load(_CHECKED, self._cache_key(namespace), set[str]) or set()
         try:
-            self._seen = tuple([await source.get(data_id, group=group) for group, data_id in self._keys])
-            for name, config in zip(self._names, self._seen, strict=True):
+            self._seen = tuple([await source._get(data_id, group, is_needed=not good) for group, data_id in self._keys])
+            for name, (group, data_id), config in zip(self._names, self._keys, self._seen, strict=True):
                 if config is None and name not in self._builder.optional and not good:
-                    raise NotFound(f"there is no configuration {name} in the namespace {namespace}", 404)
+                    place = f"the group {group} of the namespace {namespace}"
+                    raise NotFound(
+                        f"there is no configuration {data_id} in {place}{await source._hint_at(data_id, group)}", 404
+                    )
             rejected = await cache.load(_REJECTED, self._cache_key(namespace), dict[str, str]) or {}
             rejecters = {rejected[each] for each in self._name_versions(self._seen) & rejected.keys()}
             if rejecters and any(each is not None and each.is_stale for each in self._seen):
@@ -184,10 +231,8 @@ class LiveSettings[Value](Unpicklable):
         if not self._is_closed:
             if self._outages.is_lost(self):
                 source._outages.lose([self], Unreachable("the settings were stale in the parent process"), None)
-            self._outages = source._outages
-            scope = anyio.CancelScope()
-            self._stop = scope.cancel
-            tasks.start_soon(self._run, source, cache, namespace, scope)
+            self._outages, self._owner, self._scope = source._outages, source._owner, anyio.CancelScope()
+            tasks.start_soon(self._run, source, cache, namespace, self._scope)
 
     async def _run(self, source: Source, cache: Cache, namespace: str, scope: anyio.CancelScope) -> None:
         known = [(*key, config) for key, config in zip(self._keys, self._seen, strict=True)]
@@ -253,18 +298,19 @@ class LiveSettings[Value](Unpicklable):
         if isinstance(built, Refusal):
             return built
         value = built.value
-        before = (self.value, self.error) if self._good else None
+        before = (self.value, self._in_use, self.error) if self._good else None
         is_new = before is None or _differ(value, self.value)
         has_passed = before is None and self._name_versions(layers) == self._checked
         if is_new and not has_passed and (refusal := await self._consult("check", self._check, value)):
             return refusal
-        self.value, self.error = value, None  # ``on_change`` may read them
+        self.value, self._in_use, self.error = value, layers, None  # ``on_change`` may read them
         if is_new and announces and (refusal := await self._consult("on_change", self._on_change, value)):
             if before is not None:
-                self.value, self.error = before
+                self.value, self._in_use, self.error = before
             return refusal
-        if is_new and before is not None:
-            _logger.info("reloaded the settings %s", ", ".join(self._names))
+        if is_new:
+            versions = ", ".join(f"{name} ({self.versions.get(name, 'absent')})" for name in self._names)
+            _logger.info("%s the settings %s", "loaded" if before is None else "reloaded", versions)
         self._good, self._warnings = layers, built.warnings
         return None
 
@@ -339,7 +385,7 @@ class LiveSettings[Value](Unpicklable):
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(self._notice_slow_callback)
             try:
-                result = await call_back(callback, argument, in_thread=self._calls_in_thread)
+                result = await call_back(callback, argument, in_thread=self._owner.calls_in_thread)
             except Exception as error:
                 failure = error
             tasks.cancel_scope.cancel()

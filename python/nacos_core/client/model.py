@@ -40,6 +40,14 @@ class Config(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 Layers = tuple[Config | None, ...]
 
 
+class Built[Value](NamedTuple):
+    """Valid settings."""
+
+    value: Value
+    warnings: dict[str, str]
+    """One line for the publisher of each layer that has any."""
+
+
 class Refusal(NamedTuple):
     """Why versions are not valid."""
 

@@ -168,20 +168,25 @@ class NamingClient:
     async def _add(self, key: Key, instances: Sequence[Instance], or_later: bool) -> None:
         for instance in instances:
             check_types(instance)
-        async with self._lock:
-            whole = self._registered.with_instances(key, instances)
-            try:
+
+        async def send() -> None:
+            async with self._lock:
+                whole = self._registered.with_instances(key, instances)
                 await self._publish(key, whole)
-            except Unreachable as error:
-                if not or_later:
-                    raise
-                _logger.warning("will register with service %s as soon as a server responds: %s", key[2], error)
-                self._session.outages.lose([self], error, None)
-                self._has_unsent = True
-                self._idle.cancel()
-            else:
                 self._expect(key, instances, is_removal=False)
-            self._registered.keep(key, whole)
+                self._registered.keep(key, whole)
+
+        try:
+            await self._session.keep_trying(send, is_needed=not or_later)
+        except Unreachable as error:
+            if not or_later:
+                raise
+            async with self._lock:
+                self._registered.keep(key, self._registered.with_instances(key, instances))
+            _logger.warning("will register with service %s as soon as a server responds: %s", key[2], error)
+            self._session.outages.lose([self], error, None)
+            self._has_unsent = True
+            self._idle.cancel()
 
     async def deregister(
         self,
@@ -247,15 +252,17 @@ class NamingClient:
             ServerRefused: the server refused the request.
         """
         key = (self._namespace, group, service)
-        try:
-            query = partial(self._query, key, clusters, healthy_only)
-            found = await (query() if clusters or healthy_only else self._own_writes.read(key, query))
-        except Unreachable:
-            subscribed = self._subscribed.get(key)
-            known = subscribed.service if subscribed else None
-            if known is None and (known := await self._cache.load(_CACHE, key, Service)) is None:
-                raise
+
+        async def recall() -> Service | None:
+            known = await self._recall(key)
+            if known is None:
+                return None
             return msgspec.structs.replace(_filter_instances(known, clusters, healthy_only), is_stale=True)
+
+        query = partial(self._query, key, clusters, healthy_only)
+        ask = query if clusters or healthy_only else partial(self._own_writes.read, key, query)
+        if (found := await self._session.keep_trying(ask, recall)).is_stale:
+            return found
         if not clusters and not healthy_only:
             await self._cache.save(_CACHE, key, found)
         elif self._cache.is_on and key not in self._subscribed:  # the cache has whole services, for any later filter
@@ -270,7 +277,8 @@ class NamingClient:
             Unreachable, ServerRefused: as ``list``; service names are not cached.
         """
         fields = self._names((self._namespace, group, "")) | {"pageNo": page, "pageSize": page_size, "selector": ""}
-        listed = await self._requests.request("ServiceListRequest", fields, _ServiceListResponse)
+        ask = partial(self._requests.request, "ServiceListRequest", fields, _ServiceListResponse)
+        listed = await self._session.keep_trying(ask)
         return ServicePage(listed.count, list(listed.service_names))
 
     async def select_one(
@@ -324,9 +332,7 @@ class NamingClient:
         is_new = subscribed.service is None
         if is_new:
             try:
-                await self._catch_up(key, subscribed)
-            except Unreachable as error:
-                await self._load(key, subscribed, error)
+                await self._begin(key, subscribed)
             except AccessDenied:
                 raise
             except ServerRefused:  # a server that limits subscriptions may still answer queries
@@ -375,11 +381,7 @@ class NamingClient:
         value = LatestValue(anyio.Event, lambda: _current_service(subscribed))
         subscribed.values.append(value)
         try:
-            try:
-                await self._catch_up(key, subscribed)
-            except Unreachable as error:
-                if subscribed.service is None:
-                    await self._load(key, subscribed, error)
+            await self._begin(key, subscribed)
             yield value
         finally:
             subscribed.values.remove(value)
@@ -530,7 +532,8 @@ class NamingClient:
 
     async def _persist(self, type: str, service: str, group: str, instance: Instance) -> None:
         key = (self._namespace, group, service)
-        await self._write("PersistentInstanceRequest", key, self._names(key) | {"type": type, "instance": instance})
+        fields = self._names(key) | {"type": type, "instance": instance}
+        await self._session.keep_trying(partial(self._write, "PersistentInstanceRequest", key, fields))
         self._expect(key, [instance], is_removal=type == "deregisterInstance")
 
     def _expect(self, key: Key, instances: Sequence[Instance], *, is_removal: bool) -> None:
@@ -575,13 +578,23 @@ class NamingClient:
             await self._cache.save(_CACHE, key, subscribed.service)
         return _current_service(subscribed)
 
-    async def _load(self, key: Key, subscribed: _Subscribed, error: Unreachable) -> None:
-        """Start a subscription with the cached instances. Raise ``error`` if there are none."""
-        cached = await self._cache.load(_CACHE, key, Service)
+    async def _begin(self, key: Key, subscribed: _Subscribed) -> None:
+        """Subscribe, or start with the last known instances."""
+
+        async def ask() -> Service:
+            await self._catch_up(key, subscribed)
+            return _current_service(subscribed)
+
+        known = await self._session.keep_trying(ask, partial(self._recall, key))
         if subscribed.service is None:
-            if cached is None:
-                raise error
-            subscribed.service = msgspec.structs.replace(cached, is_stale=True)
+            subscribed.service = msgspec.structs.replace(known, is_stale=True)
+
+    async def _recall(self, key: Key) -> Service | None:
+        """Return the last known state of a service: that of its subscription, or else that of the cache."""
+        subscribed = self._subscribed.get(key)
+        if subscribed is not None and subscribed.service is not None:
+            return subscribed.service
+        return await self._cache.load(_CACHE, key, Service)
 
     async def _release(self, key: Key, subscribed: _Subscribed) -> None:
         """End a subscription unless a ``subscribe`` block or ``select_one`` still uses it."""

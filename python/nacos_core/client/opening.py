@@ -4,7 +4,8 @@ import logging
 import os
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import aclosing, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, aclosing, asynccontextmanager
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
@@ -17,6 +18,7 @@ from nacos_core.client import catching_up, contexts, environment
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
 from nacos_core.client.cache import Cache
+from nacos_core.client.counters import Counters, Tally
 from nacos_core.client.labels import connection_labels
 from nacos_core.client.locks import LockClient
 from nacos_core.client.login import Login, SavedLogin
@@ -85,6 +87,7 @@ class Client(Unpicklable):
         self.naming = naming
         self.namespace = namespace
         self._session = session
+        self._tally = Tally()
 
     def __repr__(self) -> str:
         return f"<nacos_core.Client namespace={self.namespace!r} server={self.server!r}>"
@@ -94,6 +97,11 @@ class Client(Unpicklable):
         """Return the URL of the connected server; None if there is no connection."""
         server = self._session.server
         return None if server is None else server.url
+
+    @property
+    def counters(self) -> Counters:
+        """Return the numbers of reconnections, retries and bans so far."""
+        return self._tally.read(self._session.connections_count)
 
     def _open_part(self, module: Any, name: str) -> Any:
         if name == "Keys":  # it publishes whole contents to servers that know no keys
@@ -120,13 +128,14 @@ async def open_client(
     application: str | None = None,
     labels: Mapping[str, str] | None = None,
     context: str | bool = False,
+    offline_folder: str | os.PathLike[str] | None = None,
 ) -> AsyncIterator[Client]:
     """Connect to a cluster while the block runs. At its end, the ephemeral instances of this client are removed.
 
     The function returns immediately, even if no server responds. The client connects in the background and reconnects
     after each failure. It runs under trio and under asyncio.
 
-    Address, namespace, login, cache and files for TLS that are None come from the environment (client.md). The
+    Address, namespace, login, folders and files for TLS that are None come from the environment (client.md). The
     defaults are ``http://127.0.0.1:8848`` and the namespace ``public``.
 
     Args:
@@ -143,11 +152,17 @@ async def open_client(
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
         context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
             arguments nor the environment give. A variable must not contradict the server or namespace of a named one.
+        offline_folder: read configurations and services from this folder, in the form of ``dev --seed``, and use
+            neither a server nor the cache. Writes raise ``Unreachable``, and locks ``NotSupported``.
 
     Raises:
         SettingsError: an argument is invalid.
     """
     import_all()
+    if folder := offline_folder or environment.read("OFFLINE_FOLDER"):  # an image build has no login and no certificate
+        async with _open_offline(folder, namespace, context, chance) as client:
+            yield client
+        return
     username, password = environment.complete_login(username, password)
     if (username is None) != (password is None):
         raise SettingsError("user name and password must be given together")
@@ -182,6 +197,25 @@ async def open_client(
         yield client
 
 
+def _open_offline(
+    folder: str | os.PathLike[str], namespace: str | None, context: str | bool, chance: random.Random | None
+) -> AbstractAsyncContextManager[Client]:
+    from nacos_core.client.offline import OfflineSession
+
+    if namespace is None:
+        namespace = environment.read("NAMESPACE") or _load_context(context, None, is_inherited=False).namespace
+    return run_client(
+        partial(OfflineSession, folder),
+        parse_servers(environment.DEFAULT_SERVER),
+        namespace=namespace_of(namespace),
+        login=None,
+        tls=None,
+        cache=None,
+        request_timeout_seconds=limits.CLIENT_REQUEST_SECONDS,
+        chance=chance,
+    )
+
+
 @in_own_task
 @asynccontextmanager
 async def run_client(
@@ -210,7 +244,7 @@ async def run_client(
         on_push=lambda type, body: _push(client, type, body),
         on_move=lambda target: naming.register_before_move(target),
     )
-    disk_cache = Cache(None if cache is None else Path(cache))
+    disk_cache = Cache(None if cache is None else Path(cache), servers)
     naming: Services = Services(session, disk_cache, namespace, chance)
     async with aclosing(session), open_tasks() as tasks:
         config = Configurations(session, disk_cache, namespace, tasks)

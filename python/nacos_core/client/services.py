@@ -7,6 +7,7 @@ import logging
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Sequence
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Final, NamedTuple
 
 import anyio
@@ -114,7 +115,7 @@ class ServiceWatches:
         watched.values.append(value)
         try:
             if not watched.is_complete.is_set():
-                await self._send_watch(text, watched)
+                await self._session.keep_trying(partial(self._send_watch, text, watched))
                 with anyio.move_on_after(limits.CLIENT_REQUEST_SECONDS) as waited:
                     await watched.is_complete.wait()
                 if waited.cancelled_caught:

@@ -29,6 +29,7 @@ from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
+from nacos_core.client.waiting import Ask, Waiting
 from nacos_core.common.back_off import lengthen
 from nacos_core.common.names import ERROR_HEADER, REQUEST_ID_HEADER, REQUEST_IDS_ABILITY, RETRY_HEADER
 from nacos_core.common.own_servers import EMBEDDED_NODES, OWN_LABEL
@@ -126,6 +127,9 @@ class Session:
     When the server asks the client to use another one, the session first connects there, and ``on_move`` registers the
     instances. The old connection stays open until all servers know these registrations, so no list is ever incomplete.
     When the server only reports that it is out of date, the session stays until it has found a current one.
+
+    Args:
+        waits_for_server: False for the command of a person, which fails after one attempt at each server.
     """
 
     def __init__(
@@ -141,8 +145,13 @@ class Session:
         on_move: MoveGuard,
         labels: Mapping[str, str] | None = None,
         reader: Reader = PYTHON,
+        waits_for_server: bool = True,
     ) -> None:
         self._reader = reader
+        seconds = request_timeout_seconds if waits_for_server else 0.0
+        self._waiting = Waiting(seconds, self._usable_connection, lambda: self._current is not None)
+        self.connections_count = 0
+        """The connections that have been the current one."""
         self._remote: Remote | None = None
         self._is_closed = False
         self._loop = anyio.lowlevel.current_token()
@@ -234,11 +243,21 @@ class Session:
                     continue
                 self._failed_rounds += 1
                 if self._current is None:
-                    self.outages.lose_connection(self._explain_failed_round())
+                    self.outages.lose_connection(failure := self._explain_failed_round())
+                    self._waiting.last_failure = str(failure) if isinstance(failure, Unreachable) else ""
                 self._notify_change()
                 pause_seconds = lengthen(pause_seconds, first=CLIENT_BACK_OFF_SECONDS, most=CLIENT_BACK_OFF_SECONDS_MAX)
                 await self._pause(pause_seconds)
                 self._failures.clear()
+
+    async def keep_trying[Value](
+        self, ask: Ask[Value], recall: Ask[Value | None] | None = None, *, is_needed: bool = True
+    ) -> Value:
+        """Return the result of ``ask``, which sends requests, by the rule of ``Waiting``."""
+        self._check_usable()
+        if self._waiting.last_failure:
+            self._has_requests.set()  # a later call may find the server back
+        return await self._waiting.keep_trying(ask, recall, is_needed=is_needed)
 
     async def connected_after(self, number: int) -> int:
         """Wait for a connection with a number greater than ``number``, and return its number."""
@@ -522,7 +541,8 @@ class Session:
         if self._current is not None:
             self._current.connection.ignore_pushes()
             self.previous.append(self._current)
-        self._current = new
+        self._current, self._waiting.last_failure = new, ""
+        self.connections_count += 1
         self.outages.regain_server()
         self._notify_change()
 

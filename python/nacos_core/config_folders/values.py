@@ -1,5 +1,8 @@
 """Named values in start data: the entries of ``values.yaml``, and stand-ins for secrets (docs/reference/git.md)."""
 
+import logging
+import os
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
@@ -12,6 +15,9 @@ ValueKey: TypeAlias = tuple[str, str]
 """Namespace and name."""
 
 _FIELDS: Final = ("value", "secret", "sharedWith")
+_VARIABLE_START: Final = "NACOS_CORE_STAND_IN_"
+
+_logger = logging.getLogger(__name__)
 
 
 class SeedValue(NamedTuple):
@@ -73,6 +79,15 @@ def read_namespaces(listed: object) -> list[str]:
     for each in set(listed) - {DEFAULT_NAMESPACE}:
         check_id(each)
     return sorted(set(listed))
+
+
+def find_stand_in(name: str) -> str:
+    """Return the text for a secret of which only the name is known."""
+    variable = _VARIABLE_START + re.sub(r"[.-]", "_", name).upper()
+    if (text := os.environ.get(variable)) is None:
+        text = f"stand-in-for-{name}"
+        _logger.warning("the secret %s has the text %s: set %s for another one", name, text, variable)
+    return text
 
 
 def write_values(values: Mapping[str, SeedValue]) -> Iterator[str]:

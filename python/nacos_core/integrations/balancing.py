@@ -128,7 +128,8 @@ class Balancer:
     def _find_bans(self, service: ServiceName) -> Bans:
         if (found := self._bans.get(service)) is None:
             with self._lock:
-                remember(self._bans, service, found := self._bans.get(service) or Bans())
+                found = self._bans.get(service) or Bans(lambda: self._client._tally.add(bans=1))
+                remember(self._bans, service, found)
         return found
 
     def _peek(self, service: ServiceName) -> Pool:
@@ -194,7 +195,10 @@ class Call:
         is_safe = failure is Failure.NOT_SENT or (self._is_repeatable and failure is not Failure.SLOW)
         if not is_safe or len(self._tried) >= self._balancer._attempts:
             return False
-        return self._choose() or failure is Failure.BROKEN  # the instance may only have closed an idle connection
+        if not self._choose() and failure is not Failure.BROKEN:  # the instance may only have closed an idle connection
+            return False
+        self._balancer._client._tally.add(retries=1)
+        return True
 
     def _start(self, found: Pool) -> None:
         self._pool = found or self._balancer._peek(self._service)

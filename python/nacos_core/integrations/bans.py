@@ -1,6 +1,7 @@
 """Which instances of a service get no calls for a while, because they have failed."""
 
 import math
+from collections.abc import Callable
 from typing import Final
 
 from nacos_core.client import threads
@@ -18,7 +19,8 @@ REMEMBERED_COUNT_MAX: Final = 1000
 class Bans:
     """The failures of the instances of one service. Any thread may use it."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_ban: Callable[[], None]) -> None:
+        self._on_ban = on_ban
         self._lock = threads.new_lock()
         self._bans: dict[Address, tuple[float, str | None]] = {}
         """The end of each ban, and the route that has caused it. None: the instance has accepted no connection."""
@@ -63,6 +65,8 @@ class Bans:
                     self._ban(address, route)
 
     def _ban(self, address: Address, route: str | None) -> None:
+        if address not in self.current():
+            self._on_ban()
         remember(self._bans, address, (monotonic_seconds() + BAN_SECONDS, route))
         self._renew()
 

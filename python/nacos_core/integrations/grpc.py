@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, Self
 
 import grpc
 
-from nacos_core.client import Client, threads
+from nacos_core.client import Client, hooks
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.client.choice import Address
 from nacos_core.common.names import DEFAULT_GROUP
@@ -61,7 +61,7 @@ class _Methods:
 class _BlockingChannels(Channels):
     def _open_link(self, address: Address, is_secure: bool) -> WatchedLink | ProbedLink:
         channel = self._open_channel(grpc, address, is_secure)
-        return ProbedLink(channel, address) if threads._is_patched() else WatchedLink(channel)
+        return ProbedLink(channel, address) if hooks.is_patched() else WatchedLink(channel)
 
     def _is_spent(self, link: WatchedLink | ProbedLink) -> bool:
         return link.is_spent

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, nullcontext
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
@@ -14,6 +14,7 @@ from nacos_core import _core, limits
 from nacos_core._core import LogFull
 from nacos_core.common.addresses import join_address
 from nacos_core.common.own_servers import EMBEDDED_NODES, OwnServers
+from nacos_core.consensus.membership.driver import ClusterDriver
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StoreDamaged
@@ -37,9 +38,6 @@ from nacos_core.server.readiness.advice import name_promotion
 from nacos_core.server.readiness.driver import MemberHealth
 from nacos_core.settings import Settings
 from nacos_core.system.storage import Folder
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.membership.driver import ClusterDriver
 
 CLOSE_SECONDS: Final = 0.8
 """Keeps the total time of a clean stop below 1 s."""

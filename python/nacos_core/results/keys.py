@@ -85,7 +85,7 @@ class KeyWarning(msgspec.Struct, rename="camel"):
 
     - ``type-changes``: the type of the key changes from the argument ``before`` to ``after``.
     - ``stays-text``: the value is stored as a text, although it ``resembles`` a boolean, a number or a list.
-    - ``loses-digits``: applications read the number with other digits, as ``1.1`` for ``1.10``.
+    - ``loses-digits``: as a float, the number has other digits, as ``1.1`` for ``1.10``.
     - ``unlike-before``: in a format without types, the text was a boolean or a number ``before``, and now is not.
     - ``line-break-kept``: the value lacks only the last line breaks, which stay.
     - ``other-spelling``: Spring takes this name and ``other`` for one key, so ``other`` is changed.

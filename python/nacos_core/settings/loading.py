@@ -34,9 +34,11 @@ _FOR_COMMANDS: Final = (
     "KEY_FILE",
     "NAMESPACE",
     "NEW_PASSWORD",
+    "OFFLINE_FOLDER",
     "PASSWORD",
     "SERVER",
     "SOURCE_PASSWORD",
+    "TEST_CACHE",
     "USERNAME",
 )
 """Environment variables of clients, and of the commands that connect to a server."""

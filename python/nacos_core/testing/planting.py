@@ -4,18 +4,15 @@ Seeded instances exist until the test removes them through the server object, or
 they also stay when the test moves the time forward. As in Nacos, clients can only deregister their own instances.
 """
 
-import logging
-import os
-import re
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.config_folders.reading import Seeds, address_of, describe, place_of
-from nacos_core.config_folders.values import SeedValue, ValueKey
+from nacos_core.config_folders.values import SeedValue, ValueKey, find_stand_in
 from nacos_core.domain.config import rules
 from nacos_core.domain.config.archive import ArchivedConfig
 from nacos_core.domain.naming.model import Instance
@@ -26,10 +23,6 @@ from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import type_of_name
 from nacos_core.node import Node
-
-_logger = logging.getLogger(__name__)
-
-_VARIABLE_START: Final = "NACOS_CORE_STAND_IN_"
 
 
 class PlantingStep(NamedTuple):
@@ -134,16 +127,8 @@ async def _set_value(key: ValueKey, value: SeedValue | None, node: Node) -> None
     old = node.state_machine[Values].get(reference_of(*key))
     change = ValueChange(*key, None, old is not None and old.is_secret, (), old.current.revision if old else 0)
     if value is not None:
-        text = _find_stand_in(key[1]) if value.text is None else value.text
+        text = find_stand_in(key[1]) if value.text is None else value.text
         change = msgspec.structs.replace(change, text=text, is_secret=value.is_secret, shared_with=value.shared_with)
         check_limits(change)
     if value is not None or old is not None:
         await node._proposer.apply(ApplyWithValues([], "start data", values=[change]))
-
-
-def _find_stand_in(name: str) -> str:
-    variable = _VARIABLE_START + re.sub(r"[.-]", "_", name).upper()
-    if (text := os.environ.get(variable)) is None:
-        text = f"stand-in-for-{name}"
-        _logger.warning("the secret %s has the text %s: set %s for another one", name, text, variable)
-    return text

@@ -39,8 +39,12 @@ FORKED_IN_C = """
 import ctypes, json, os, signal, sys, types
 sys.modules["uwsgi"] = types.ModuleType("uwsgi")
 import shop
+sys.modules["uwsgi"].post_fork_hook = lambda: os.environ.update(OTHER_HOOK="ran")  # as uwsgidecorators does
+parents = shop.client._background.loops
 if ctypes.PyDLL(None).fork() == 0:
     signal.alarm(120)
+    sys.modules["uwsgi"].post_fork_hook()
+    assert os.environ["OTHER_HOOK"] and shop.client._background.loops != parents, "the worker connects at its start"
     print(json.dumps(shop.wait_for_change()), flush=True)
     os._exit(0)
 os.wait()

@@ -96,6 +96,7 @@ def test_plain_text_is_refused_if_tls_is_required(strict_node: NodeProcess) -> N
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("skipped_waits")
 def test_clients_need_a_certificate_of_the_authority(strict_node: NodeProcess, folder: Path) -> None:
     server, trust = f"https://{strict_node.address}", {"ca_file": folder / "ca.pem"}
     own = {"cert_file": folder / "client.pem", "key_file": folder / "client-key.pem"}
@@ -160,6 +161,7 @@ def test_doctor_and_log_explain_refused_client_certificates(
     wait_for(lambda: "not from an authority in --tls-client-ca" in strict_node.errors)
 
 
+@pytest.mark.usefixtures("skipped_waits")
 def test_login_without_a_client_certificate_raises_unreachable(strict_node: NodeProcess, folder: Path) -> None:
     servers = parse_servers(f"https://{strict_node.address}")
     login = Login("ann", "x", tls_for(servers, folder / "ca.pem"), timeout_seconds=PATIENCE_S)

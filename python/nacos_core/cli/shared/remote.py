@@ -165,7 +165,7 @@ class ServerOptions(NamedTuple):
         from nacos_core.client.session import Session
 
         # Over HTTP, these would print the first state and then miss all changes.
-        session = Session if command in ("watch", "subscribe") else FallbackSession
+        session = partial(Session, waits_for_server=False) if command in ("watch", "subscribe") else FallbackSession
         labels = {"nacos-core.command": command}  # so its reads are no sign of a caller
         return nacos_core.BlockingClient(
             self.plan_client(partial(session, reader=reader or CommandReader({})), namespace, cache, labels)

@@ -2,7 +2,7 @@
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import anyio
 import msgspec
@@ -11,6 +11,7 @@ from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.overview import collect
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
+from nacos_core.client.diagnosis import Finding, diagnose
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.common.wording import Parameter, action
@@ -29,9 +30,6 @@ from nacos_core.results.cluster import (
     Upgrade,
 )
 from nacos_core.results.overview import Overview
-
-if TYPE_CHECKING:
-    from nacos_core.client.diagnosis import Finding
 
 _CORE: Final = "/nacos/v3/admin/core"
 _PATH: Final = f"{_CORE}/cluster"
@@ -162,7 +160,6 @@ class Cluster:
     async def diagnose(self) -> dict[str, list[Finding]]:
         """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
         from nacos_core.client.administration.namespace_checks import can_be_asked, check_namespace
-        from nacos_core.client.diagnosis import diagnose
 
         admin = self._remote.admin
         found = {

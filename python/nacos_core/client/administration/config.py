@@ -20,6 +20,7 @@ from nacos_core.client.administration.terms import (
     Terms,
     submittable,
 )
+from nacos_core.client.cache import Cache
 from nacos_core.client.config import ConfigClient
 from nacos_core.common.diagnostics import OLD_DATA
 from nacos_core.common.items import Items, Page, one_page
@@ -27,20 +28,20 @@ from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.tags import join_tags
 from nacos_core.common.wording import Parameter
 from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
+from nacos_core.results.applies import ApplySummary, ExportedFolder, Plan
+from nacos_core.results.config import (
+    AttachedSchema,
+    BulkResult,
+    Delivery,
+    FoundConfig,
+    HistoryEvent,
+    ListedEvent,
+    StoredConfig,
+)
+from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.one_config import OneConfig
-    from nacos_core.results.applies import ApplySummary, ExportedFolder, Plan
-    from nacos_core.results.config import (
-        AttachedSchema,
-        BulkResult,
-        Delivery,
-        FoundConfig,
-        HistoryEvent,
-        ListedEvent,
-        StoredConfig,
-    )
-    from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 Policy: TypeAlias = Literal["abort", "skip", "overwrite"]
 
@@ -353,5 +354,5 @@ class Configurations(ConfigClient):
         from nacos_core.client.http.fallback import Fallback
 
         remote, plain = self._session.remote.on(name_override(terms or {}), has_steps=True), copy(self)
-        plain._requests = Fallback(self._session, remote)
+        plain._requests, plain._cache = Fallback(self._session, remote), Cache(None)  # an operator needs the present
         return OneConfig(remote, plain, data_id, group)

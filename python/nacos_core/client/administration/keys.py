@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote, encode, name_override, require_unprotected
 from nacos_core.client.administration.terms import Change, Terms, submittable
@@ -31,7 +32,6 @@ from nacos_core.results.keys import (
 )
 
 if TYPE_CHECKING:
-    from nacos_core.client.administration.config import Configurations
     from nacos_core.client.administration.local_keys import LocalKeys
 
 KeyValue: TypeAlias = str | int | float | bool | Sequence[object]

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from copy import copy
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from urllib.parse import quote
 
 import msgspec
@@ -19,10 +19,15 @@ from nacos_core.common.wording import Parameter
 from nacos_core.domain.naming.drain_limits import JAVA_CACHE_SECONDS, TIMEOUT_SECONDS_DEFAULT
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.results.naming import ServiceShare, Weights
-
-if TYPE_CHECKING:
-    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules, UncheckedInstances
+from nacos_core.results.naming import (
+    Callers,
+    DrainReport,
+    History,
+    NearestRules,
+    ServiceShare,
+    UncheckedInstances,
+    Weights,
+)
 
 _PATH: Final = "/nacos/v3/admin/ns"
 _PAGE_COUNT: Final = 1000

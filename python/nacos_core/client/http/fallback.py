@@ -127,7 +127,7 @@ class FallbackSession(Session):
     """The session of a command: it connects at its first request, and all its requests have the fallback."""
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(**options)
+        super().__init__(**options, waits_for_server=False)
         self._answer_seconds = 0.0  # each command has its own default of --timeout
 
     async def run(self) -> None:

@@ -154,9 +154,9 @@ class Given:
             return self._text
         number = spell_number(self._text)
         if number and _loses_digits(number):
-            why = "applications read it with other digits, as 1.1 for 1.10"
+            why = "applications that read it as a float get other digits, as 1.1 for 1.10"
             text = f"the value of {self._key} is a number, so {why}"
-            remedy = t"{name_spelling('text')} keeps them"
+            remedy = t"a decimal type keeps them, and so does {name_spelling('text')}"
             self.warnings.append(
                 warn_of_key("loses-digits", self._key, text, remedy, is_objection=self._needs_digits(number))
             )
