@@ -235,6 +235,28 @@ def test_abandoned_channel_leaves_no_thread(shop: Shop) -> None:
     wait_until(lambda: all(each.name.startswith("ThreadPool") for each in set(threading.enumerate()) - before))
 
 
+FORKING = """
+import os, signal, sys, nacos_core
+from nacos_core.integrations.grpc import ServiceChannel
+client = nacos_core.connect(sys.argv[1], namespace=sys.argv[2])
+method = ServiceChannel(client, "prices").unary_unary("/shop.Prices/unary_unary")
+method(b"before")
+if not (child := os.fork()):
+    signal.alarm(30)
+    print(method(b"child").decode(), flush=True)
+    os._exit(0)
+os.waitpid(child, 0)
+print(method(b"parent").decode())
+"""
+
+
+@pytest.mark.parametrize("shop", ["blocking"], indirect=True)
+def test_used_channel_works_after_a_fork(shop: Shop) -> None:
+    """As under ``gunicorn --preload``, after a call during the import. The program ends with an open channel."""
+    port, command = shop.add().port, [sys.executable, "-c", FORKING, shop.client.server, shop.client.namespace]
+    assert subprocess.check_output(command, text=True, timeout=PATIENCE_S) == f"{port} child\n{port} parent\n"
+
+
 UNDER_GEVENT = """
 from gevent import monkey
 monkey.patch_all()

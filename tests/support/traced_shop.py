@@ -101,6 +101,21 @@ class Sentry:
         return [(each["trace_id"], kind.startswith(kinds)) for each, kind in zip(self._spans, operations, strict=False)]
 
 
+TRACERS = {"OpenTelemetry": OpenTelemetry, "Sentry": Sentry}
+
+
+def create_app(tracer):
+    """Return an application for gunicorn, which answers with the traces of the requests that it has served."""
+    app = FastAPI()
+
+    @app.get("/")
+    async def list_traces():
+        return [trace_id for trace_id, _ in tracer.list_spans()]
+
+    tracer.add_app(app)
+    return app
+
+
 def serve_http(client, tracer, stack):
     app = FastAPI()
     app.add_middleware(
@@ -212,7 +227,7 @@ def list_queries(client, folder):
 
 
 def main(name, address, folder):
-    tracer, results = {"OpenTelemetry": OpenTelemetry, "Sentry": Sentry}[name](), {}
+    tracer, results = TRACERS[name](), {}
     with nacos_core.connect(address) as client, ExitStack() as stack:
         serve_http(client, tracer, stack)
         serve_grpc(client, tracer, stack)

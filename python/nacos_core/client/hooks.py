@@ -56,6 +56,8 @@ class Client(Protocol):
 
 
 open_clients: Final[set[Client]] = set()
+before_fork: Final[list[Callable[[], None]]] = []
+"""Functions that end other threads, which a forked process would miss."""
 _threads: Final[set[threading.Thread]] = set()
 """All threads of the clients that may be alive. ``threading`` forgets a thread before its last Python code."""
 _process_id = os.getpid()
@@ -90,6 +92,8 @@ def _list_loops() -> list[Loop]:
 
 
 def _pause_all() -> None:
+    for each in before_fork:
+        each()
     _resumers.extend(filter(None, [loop.pause(_PAUSE_SECONDS) for loop in _list_loops()]))
 
 
@@ -136,6 +140,12 @@ def install() -> None:
 
 
 # uWSGI, whose master forks in C
+
+
+def is_master_of_uwsgi() -> bool:
+    """Return whether this process forks without ``before_fork``."""
+    worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
+    return worker_id is not None and worker_id() == 0
 
 
 def _join_hook_of_uwsgi() -> None:

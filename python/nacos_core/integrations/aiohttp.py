@@ -129,7 +129,7 @@ class _Attempt:
             if self._has_given_up and self._task.uncancel() <= cancels_count:
                 raise aiohttp.ConnectionTimeoutError(f"Connection timeout to host {self._request.url}") from None
             if self._is_waiting and self._probe is not None and not _has_connected(self._probe):
-                self._call.retry_after(Failure.NOT_SENT)  # too late for this call, but it bans the instance
+                self._call._bans.note_unreachable(self._call.address)  # the total time is over
             raise
         finally:
             self._is_waiting, self._request.response_class = False, self._response_class

@@ -7,7 +7,7 @@ connects before it sends, because a status does not tell whether a call has reac
 import asyncio
 import threading
 import weakref
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Self
 
 import grpc
@@ -61,10 +61,32 @@ class _Methods:
 class _BlockingChannels(Channels):
     def _open_link(self, address: Address, is_secure: bool) -> WatchedLink | ProbedLink:
         channel = self._open_channel(grpc, address, is_secure)
-        return ProbedLink(channel, address) if hooks.is_patched() else WatchedLink(channel)
+        if hooks.is_patched() or hooks.is_master_of_uwsgi():
+            return ProbedLink(channel, address)
+        _watching.add(self)
+        return WatchedLink(channel)
 
     def _is_spent(self, link: WatchedLink | ProbedLink) -> bool:
         return link.is_spent
+
+
+def _close_links(links: Iterable[WatchedLink | ProbedLink]) -> None:
+    """Close them together. Each waits 200 ms for its subscription, by a wall clock that a test may have set ahead."""
+    closing = [threading.Thread(target=each.close, daemon=True) for each in links]
+    deadline = Deadline(_CLOSE_SECONDS)
+    for each in closing:
+        each.start()
+    for each in closing:
+        each.join(deadline.rest_seconds)
+
+
+def _end_subscriptions() -> None:
+    """A fork while a subscription waits inside gRPC would leave the child without a working gRPC."""
+    _close_links([link for each in list(_watching) for link in each.take_idle()])
+
+
+_watching: Final = weakref.WeakSet[_BlockingChannels]()
+hooks.before_fork.append(_end_subscriptions)
 
 
 class ServiceChannel(_Methods, grpc.Channel):
@@ -103,13 +125,7 @@ class ServiceChannel(_Methods, grpc.Channel):
 
     def close(self) -> None:
         """Close the connections to instances. The Nacos client stays open."""
-        # Each waits for its subscription: 200 ms by the wall clock, which a test may have set far ahead.
-        closing = [threading.Thread(target=each.channel.close, daemon=True) for each in self._channels.take_all()]
-        deadline = Deadline(_CLOSE_SECONDS)
-        for each in closing:
-            each.start()
-        for each in closing:
-            each.join(deadline.rest_seconds)
+        _close_links(self._channels.take_all())
 
     def __enter__(self) -> Self:
         return self

@@ -25,6 +25,9 @@ _FAILURES: Final = {grpc.StatusCode.UNAVAILABLE: Failure.UNAVAILABLE, grpc.Statu
 _PORT_KEYS: Final = ("gRPC_port", "gRPC.port")
 """grpc-spring registers the HTTP port of an application, and puts that of gRPC into the metadata."""
 
+_inherited: Final[list[Any]] = []
+"""The channels of the parent process. Closing one would wait for threads that a forked process lacks."""
+
 type Place = tuple[Address, int, bool]
 """An instance, its port for gRPC, and whether it is called with TLS."""
 
@@ -103,9 +106,16 @@ class Channels(Balancer, ABC):
 
     def take_all(self) -> list[Any]:
         """Refuse further calls, and return the channels that must be closed."""
+        self._notice_fork(self._forget)
         with self._lock:
             self._is_closed, channels, self._open = True, list(self._open.values()), {}
         return channels
+
+    def take_idle(self) -> list[Any]:
+        """Return the channels without a call, which must be closed. Later calls open new ones."""
+        self._notice_fork(self._forget)
+        with self._lock:
+            return self._take_unused(list(self._open), ())
 
     def _take_unused(self, places: list[Place], listed: Collection[Address]) -> list[Any]:
         unused = [each for each in places if each[0] not in listed and not self._busy[each] and each in self._open]
@@ -130,6 +140,7 @@ class Channels(Balancer, ABC):
         return library.insecure_channel(target, options=options)
 
     def _forget(self) -> None:
+        _inherited.extend(self._open.values())
         self._open, self._busy = {}, Counter()
 
 

@@ -2,6 +2,7 @@
 
 import socket
 import threading
+import weakref
 from typing import Final
 
 import grpc
@@ -11,12 +12,18 @@ from nacos_core.system.clock import monotonic_seconds
 
 _PROBE_SECONDS: Final = 1.0
 """A probe is trusted for this long. One for each call would use up the ports of a busy caller."""
+_RETIRED_SECONDS: Final = 0.5
 
 
 class _Subscriber:
-    """The state of a channel. Without a reference from here, an abandoned channel closes and ends its thread."""
+    """The state of a channel, which a thread of gRPC reports.
 
-    def __init__(self) -> None:
+    With its last reference, a channel waits for that thread: for 200 ms, and for ever if the interpreter is ending. So
+    that reference always belongs to a daemon thread: first to gRPC's, through this object, and then to a timer.
+    """
+
+    def __init__(self, channel: grpc.Channel) -> None:
+        self._channel = channel
         self.changed = threading.Condition()
         self.state: grpc.ChannelConnectivity | None = None
         self.has_ended = False
@@ -27,6 +34,12 @@ class _Subscriber:
             self.state = state
             self.changed.notify_all()
 
+    def retire(self) -> None:
+        timer = threading.Timer(_RETIRED_SECONDS, lambda: self)
+        timer.daemon = True
+        timer.start()
+        self._channel.unsubscribe(self)
+
     def is_settled(self) -> bool:
         is_connecting = self.state in (None, grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
         return self.has_ended or not is_connecting
@@ -36,8 +49,15 @@ class WatchedLink:
     """A channel to one instance, until its connection ends. gRPC would take up to 200 ms to begin another one."""
 
     def __init__(self, channel: grpc.Channel) -> None:
-        self.channel, self._subscriber = channel, _Subscriber()
+        self.channel, self._subscriber = channel, _Subscriber(channel)
         channel.subscribe(self._subscriber, try_to_connect=True)
+        self._retirement = weakref.finalize(self, self._subscriber.retire)
+        self._retirement.atexit = False
+
+    def close(self) -> None:
+        """Cancel its calls, and wait for the end of the subscription."""
+        self._retirement.detach()
+        self.channel.close()
 
     @property
     def is_spent(self) -> bool:
@@ -54,12 +74,16 @@ class WatchedLink:
 
 
 class ProbedLink:
-    """The same under gevent, where the thread of a subscription would be a greenlet that may never yield."""
+    """The same without a thread. Under gevent that would be a greenlet that never yields, and uWSGI forks beside it."""
 
     is_spent = False
 
     def __init__(self, channel: grpc.Channel, address: Address) -> None:
         self.channel, self._address, self._trusted_until = channel, address, 0.0
+
+    def close(self) -> None:
+        """Cancel its calls."""
+        self.channel.close()
 
     def connect(self, timeout_seconds: float) -> bool:
         """Return whether the instance accepts a TCP connection."""

@@ -95,7 +95,8 @@ class HttpCall(Call):
     @property
     def is_last_attempt(self) -> bool:
         """Return whether no other instance would get the call after a failure."""
-        return len(self._tried) + 1 >= min(self._balancer._attempts, len(self._pool.having(self._metadata)))
+        count = sum(len(each.having(self._metadata)) for each in (self._pool, self._pool.standby) if each is not None)
+        return len(self._tried) + 1 >= min(self._balancer._attempts, count)
 
     def limit_connect(self, seconds: float | None) -> float | None:
         """Return the time for the next connection, given the caller's. Only the last attempt waits for all of that."""

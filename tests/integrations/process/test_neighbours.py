@@ -5,10 +5,15 @@ import subprocess
 import sys
 from pathlib import Path
 
+import httpx
 import pytest
 
+import nacos_core
+from nacos_core.integrations.httpx import ServiceTransport
 from support import patience
 from support.node_process import clean_environment
+from support.patience import PATIENCE_S, wait_until
+from support.ports import free_ports
 from support.postgres import needs_postgres, open_postgres
 
 SUPPORT = Path(patience.__file__).parent
@@ -31,6 +36,33 @@ def test_each_integration_works_and_is_traced(node, tmp_path, tracer):
     for case, result in results.items():
         expected = f"{tmp_path}/second" if case in ("django", "sqlalchemy") else result["trace"]
         assert (expected in result["answer"], result["spans"] > 0) == (True, True), (case, result)
+
+
+GUNICORN = """
+from nacos_core.integrations.gunicorn import register
+from support import traced_shop
+traced_shop.app = traced_shop.create_app(traced_shop.TRACERS["{tracer}"]())
+when_ready, bind, worker_class = register("orders", drain_seconds=0), "127.0.0.1:{port}", "asgi"
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("tracer", ["OpenTelemetry", "Sentry"])
+def test_traced_gunicorn_registers(node, tmp_path, tracer):
+    (tmp_path / "conf.py").write_text(GUNICORN.format(tracer=tracer, port=free_ports(1)[0]))
+    command = [sys.executable, "-m", "gunicorn", "-c", tmp_path / "conf.py", "support.traced_shop:app"]
+    trace_id, span_id = "a" * 32, "b" * 16
+    headers = {"traceparent": f"00-{trace_id}-{span_id}-01", "sentry-trace": f"{trace_id}-{span_id}-1"}
+    with (
+        subprocess.Popen(command, cwd=SUPPORT.parent, env=clean_environment() | {"NACOS_CORE_SERVER": node.url}) as web,
+        nacos_core.connect(node.url) as client,
+        httpx.Client(transport=ServiceTransport(client), headers=headers, timeout=PATIENCE_S) as http,
+    ):
+        try:
+            wait_until(lambda: client.naming.select_one("orders"))
+            wait_until(lambda: trace_id in http.get("http://orders/").json())
+        finally:
+            web.terminate()
 
 
 def test_django_packages_know_sqlite(node, tmp_path):
