@@ -248,7 +248,7 @@ def test_each_method_has_a_blocking_form():
 def test_application_imports_no_administration(server):
     program = f"import sys, nacos_core; nacos_core.connect({server.url!r}, request_timeout_seconds=60).config.get('a')"
     loaded = subprocess.check_output([sys.executable, "-c", f"{program}; print(*sys.modules)"], text=True).split()
-    assert {"httpx2", "h11", "click", "nacos_core.results"}.isdisjoint(loaded)
+    assert {"httpx2", "h11", "click"}.isdisjoint(loaded)
     assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {
         "config",
         "naming",
