@@ -1,4 +1,4 @@
-"""Asks an application whether it can serve: the argument ``ready`` of all registrations."""
+"""Asks an application whether it can serve: the argument ``ready`` of all registrations, and the URL of ``run``."""
 
 import inspect
 import logging
@@ -19,6 +19,7 @@ ASK_SECONDS: Final = 1.0
 ANSWER_SECONDS: Final = 5.0
 """An application that needs longer for its answer is not ready."""
 VALID_SECONDS: Final = ASK_SECONDS + ANSWER_SECONDS
+_BODY_SECONDS: Final = 1.0
 
 type Ready = Callable[[], bool | Awaitable[bool]] | str
 """A function, or its name as ``module:function``."""
@@ -72,3 +73,23 @@ class Readiness:
                 return await answer
 
         return anyio.run(wait) if self._loop is None else anyio.from_thread.run(wait, token=self._loop)
+
+
+async def ask_health_url(url: str) -> str:
+    """Return how a health URL has failed; empty for a status of 2xx."""
+    import httpx2
+
+    with anyio.move_on_after(ANSWER_SECONDS):
+        try:
+            # As in the probes of Kubernetes: a certificate rarely names the address at which its process is asked.
+            async with (
+                httpx2.AsyncClient(trust_env=False, verify=False, timeout=None) as http,
+                http.stream("GET", url) as response,
+            ):
+                with anyio.move_on_after(_BODY_SECONDS):  # a server logs an error if its reader hangs up
+                    async for _ in response.aiter_raw():
+                        pass
+                return "" if response.is_success else f"answers with status {response.status_code}"
+        except (httpx2.HTTPError, httpx2.InvalidURL) as error:
+            return f"cannot be read: {str(error) or type(error).__name__}"
+    return f"does not answer within {ANSWER_SECONDS:g} s"

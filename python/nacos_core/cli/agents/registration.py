@@ -17,7 +17,7 @@ from nacos_core.common.addresses import join_address
 from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
-from nacos_core.integrations.readiness import ANSWER_SECONDS
+from nacos_core.integrations.readiness import ask_health_url
 
 _PROBE_SECONDS: Final = 1.0
 _STARTING_PROBE_SECONDS: Final = 0.2
@@ -135,7 +135,7 @@ class Registration:
         if url := self.health_url:
             url = f"http://{join_address(probed, self.port)}{url}" if url.startswith("/") else url
             self._trouble = "its health URL has not answered"
-            if trouble := await _ask_health(url):
+            if trouble := await ask_health_url(url):
                 self._trouble = f"its health URL {trouble}"
                 return None
         return self._addresses[probed]
@@ -172,23 +172,3 @@ class Registration:
             await self.client.naming.deregister(self.service, ip, self.port, group=self.group, cluster=self.cluster)
         except NacosCoreError as error:
             self.out.note(f"cannot leave {self.service} now: {error}")
-
-
-async def _ask_health(url: str) -> str:
-    """Return how a health URL has failed; empty for a status of 2xx."""
-    import httpx2
-
-    with anyio.move_on_after(ANSWER_SECONDS):
-        try:
-            # As in the probes of Kubernetes: a certificate rarely names the address at which its process is asked.
-            async with (
-                httpx2.AsyncClient(trust_env=False, verify=False, timeout=None) as http,
-                http.stream("GET", url) as response,
-            ):
-                with anyio.move_on_after(_PROBE_SECONDS):  # a server logs an error if its reader hangs up
-                    async for _ in response.aiter_raw():
-                        pass
-                return "" if response.is_success else f"answers with status {response.status_code}"
-        except (httpx2.HTTPError, httpx2.InvalidURL) as error:
-            return f"cannot be read: {str(error) or type(error).__name__}"
-    return f"does not answer within {ANSWER_SECONDS:g} s"
