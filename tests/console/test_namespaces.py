@@ -79,6 +79,12 @@ def test_mcp_server_is_registered(node: NodeProcess, open_view: OpenView) -> Non
     expect(page.get_by_text("http://10.0.0.7:8080/mcp")).to_be_visible()
     assert accessibility_errors(page) == []
     assert get(node, "admin/ai/mcp", namespaceId=namespace, mcpName="weather")["protocol"] == "mcp-streamable"
+    expect(page.get_by_role("listitem").filter(has_text="10.0.0.7")).to_contain_text("not checked")
+    page = open_view("")
+    page.get_by_role("region", name="MCP endpoints that are not checked").get_by_role(
+        "link", name="weather"
+    ).last.click()
+    expect(page.get_by_role("row").filter(has_text="10.0.0.7")).to_contain_text("not checked")
 
 
 def test_new_version_of_mcp_server_keeps_its_endpoint(node: NodeProcess, open_view: OpenView) -> None:

@@ -51,7 +51,13 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
         out.heading(t"Shares that are not met: start that version, or change them with {action('naming share')}", "red")
         unmet = [(_name(it.group, it.service), it.namespace, str(it.share), it.explain()) for it in found.unmet_shares]
         out.table(("SERVICE", "NAMESPACE", "SHARE", "WHY"), unmet)
-    _print_unchecked(out, found.unchecked_instances)
+    if found.unchecked_instances:
+        out.heading("Persistent instances whose health is not checked", "red")
+        remedy = "List their networks in --health-check-networks, or set their check to NONE."
+        _print_unchecked(out, found.unchecked_instances, remedy)
+    if found.unchecked_endpoints:
+        out.heading("Endpoints of MCP servers whose health is not checked", "yellow")
+        _print_unchecked(out, found.unchecked_endpoints, "For an IP address, set the check of its cluster to TCP.")
     if found.rejections:
         out.heading(t"Rejected configurations: {action('config delivery')} says why", "red")
         rows = [
@@ -100,10 +106,7 @@ def _print_stale(out: Printer, clients: list[StaleClient]) -> None:
         out.text(f"Each {text}.")
 
 
-def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
-    if not instances:
-        return
-    out.heading("Persistent instances whose health is not checked", "red")
+def _print_unchecked(out: Printer, instances: list[UncheckedInstance], remedy: str) -> None:
     rows = [
         (_name(it.group, it.service), it.namespace, join_address(it.ip, it.port), it.reason)
         for it in instances[:_SHOWN_COUNT]
@@ -111,9 +114,7 @@ def _print_unchecked(out: Printer, instances: list[UncheckedInstance]) -> None:
     out.table(("SERVICE", "NAMESPACE", "ADDRESS", "WHY"), rows)
     if len(instances) > _SHOWN_COUNT:
         out.text(f"and {len(instances) - _SHOWN_COUNT} more, which --json lists")
-    out.text(
-        "They stay healthy when they die. List their networks in --health-check-networks, or set their check to NONE."
-    )
+    out.text(f"They stay healthy when they die. {remedy}")
 
 
 def _describe_stale(it: StaleClient) -> tuple[str, ...]:

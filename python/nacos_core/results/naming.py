@@ -262,6 +262,8 @@ class UncheckedInstances(msgspec.Struct, rename="camel"):
     instances: list[UncheckedInstance]
     is_complete: bool
     """False: a member has not answered, or has too many to name."""
+    mcp_endpoints: list[UncheckedInstance] = msgspec.field(default_factory=list)
+    """The fixed addresses of MCP servers that have no check. They get none by default, so that is no trouble."""
 
 
 class ServiceShare(msgspec.Struct, rename="camel"):

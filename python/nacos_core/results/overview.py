@@ -36,6 +36,8 @@ class Overview(msgspec.Struct, rename="camel"):
     """Stored contents that violate their schema."""
     unmet_shares: list[UnmetShare] = []
     """Services in which one version gets all calls, because the other one cannot serve."""
+    unchecked_endpoints: list[UncheckedInstance] = []
+    """Fixed addresses of MCP servers that have no health check. That is no trouble."""
 
     @property
     def is_well(self) -> bool:

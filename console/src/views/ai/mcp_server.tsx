@@ -4,6 +4,7 @@ import { namespace } from "../../address";
 import { api } from "../../api/client";
 import { checked } from "../../api/shapes";
 import { CopyButton } from "../../components/buttons";
+import { useData } from "../../components/data";
 import { endpointText, isServerDetail, type ServerDetail, STDIO, type Tool } from "./mcp_types";
 import { t } from "./texts";
 
@@ -12,9 +13,18 @@ export async function loadServer(mcpName: string, version: string, signal?: Abor
   return checked(isServerDetail, await api.get("/nacos/v3/console/ai/mcp", query, signal));
 }
 
+/** Return the instances of the server's service that nobody checks. */
+async function loadUnchecked({ remoteServerConfig }: ServerDetail, signal: AbortSignal) {
+  const { serviceName: name, groupName } = remoteServerConfig?.serviceRef ?? {};
+  if (!name) return [];
+  const found = await api.get("/nacos/v3/console/ns/unchecked", { namespaceId: namespace(), name }, signal);
+  return [...found.instances, ...(found.mcpEndpoints ?? [])].filter((each) => each.groupName === groupName);
+}
+
 export function ServerOverview({ server }: { server: ServerDetail }) {
   const { protocol } = server;
   const tools = server.toolSpec?.tools ?? [];
+  const unchecked = useData((signal) => loadUnchecked(server, signal), [server.id, server.version]);
   return (
     <>
       <section>
@@ -31,10 +41,11 @@ export function ServerOverview({ server }: { server: ServerDetail }) {
           <h2>{t("endpoints")}</h2>
           {server.backendEndpoints?.length ? (
             <ul class="endpoints">
-              {server.backendEndpoints.map(endpointText).map((text) => (
-                <li key={text}>
-                  <code>{text}</code>
-                  <CopyButton text={text} />
+              {server.backendEndpoints.map((each) => (
+                <li key={endpointText(each)}>
+                  <code>{endpointText(each)}</code>
+                  <CopyButton text={endpointText(each)} />
+                  {unchecked.data?.some(({ ip, port }) => ip === each.address && port === each.port) && <span class="tag warn">{t("unchecked")}</span>}
                 </li>
               ))}
             </ul>

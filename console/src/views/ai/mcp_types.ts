@@ -17,6 +17,11 @@ interface Endpoint {
   path?: string | null;
 }
 
+interface ServiceRef {
+  groupName?: string | null;
+  serviceName?: string | null;
+}
+
 interface InputSchema {
   properties?: Record<string, unknown> | null;
   required?: string[] | null;
@@ -33,7 +38,7 @@ export interface ServerDetail extends Server {
   toolSpec?: { tools?: Tool[] | null } | null;
   resourceSpec?: unknown;
   localServerConfig?: unknown;
-  remoteServerConfig?: { serviceRef?: unknown } | null;
+  remoteServerConfig?: { serviceRef?: ServiceRef | null } | null;
   backendEndpoints?: Endpoint[] | null;
   frontendEndpoints?: Endpoint[] | null;
 }
@@ -52,7 +57,7 @@ export const isServerDetail = fields<ServerDetail>({
   toolSpec: optional(fields<{ tools?: Tool[] | null }>({ tools: optional(listOf(isTool)) })),
   resourceSpec: isAnything,
   localServerConfig: isAnything,
-  remoteServerConfig: optional(fields<{ serviceRef?: unknown }>({ serviceRef: isAnything })),
+  remoteServerConfig: optional(fields<{ serviceRef?: ServiceRef | null }>({ serviceRef: optional(fields<ServiceRef>({ groupName: optional(isText), serviceName: optional(isText) })) })),
   backendEndpoints: optional(areEndpoints),
   frontendEndpoints: optional(areEndpoints),
 });

@@ -98,6 +98,7 @@ export const t = textsOf({
   takeOffline: ["Take offline", "下线"],
   title: ["AI registry", "AI 注册中心"],
   tools: ["Tools", "工具"],
+  unchecked: ["not checked", "未检查"],
   updated: ["Updated", "更新时间"],
   upload: ["Upload", "上传"],
   uploaded: ["{name} has a new draft", "{name} 已有新草稿"],

@@ -16,7 +16,7 @@ import { useChanges, useEndedLogins, useIsUnused, useKeys, useRejections, useReq
 import { t } from "./texts";
 
 interface Part {
-  name: "cluster" | "shares" | "services" | "instances" | "losses" | "rejections" | "violations" | "clients" | "warnings" | "waiting";
+  name: "cluster" | "shares" | "services" | "instances" | "losses" | "rejections" | "violations" | "endpoints" | "clients" | "warnings" | "waiting";
   sources: readonly Loaded<unknown>[];
   lines: readonly ComponentChildren[];
   /** Why lines may be missing, apart from failed requests. */
@@ -79,6 +79,12 @@ export default function Overview() {
         ...(rejections.data?.staleClients?.map((each) => <StaleLine client={each} />) ?? []),
       ],
       gap: describeSilent(rejections.data?.uncheckedMembers ?? []) || logins.data?.unknown?.join("; "),
+    },
+    {
+      name: "endpoints",
+      sources: [],
+      lines: unchecked.data?.mcpEndpoints?.map((each) => <UncheckedLine instance={each} />) ?? [],
+      gap: Boolean(unchecked.data?.mcpEndpoints?.length) && t("endpointsRemedy"),
     },
     { name: "warnings", sources: [], lines: rejections.data?.warned.map((each) => <WarningLine config={each} />) ?? [] },
     {

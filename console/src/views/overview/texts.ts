@@ -20,6 +20,11 @@ export const t = textsOf({
     "还没有应用注册服务或监听配置。任何 Nacos 客户端都可以使用地址 `{address}`。",
   ],
   departures: ["{count} {departure|departures} in 10 minutes", "10 分钟内掉线 {count} 次"],
+  endpoints: ["MCP endpoints that are not checked", "未检查的 MCP 端点"],
+  endpointsRemedy: [
+    "Clients still get them when they die. For an IP address, set the check of its cluster to TCP.",
+    "这些端点故障后仍会下发给客户端。如果是 IP 地址，可把其集群的健康检查设为 TCP。",
+  ],
   everywhere: ["All namespaces", "所有命名空间"],
   examples: ["Examples", "示例"],
   failedLately: [

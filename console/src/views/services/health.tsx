@@ -21,7 +21,10 @@ export function countServing(instances: readonly Instance[]): number {
 export function useWhyUnchecked({ namespaceId, groupName, serviceName: name }: ServiceKey, instances: readonly Instance[]) {
   const count = instances.filter((each) => !each.ephemeral).length;
   const found = useData(
-    async (signal) => (count ? (await api.get("/nacos/v3/console/ns/unchecked", { namespaceId, name }, signal)).instances : []),
+    async (signal) => {
+      const unchecked = count ? await api.get("/nacos/v3/console/ns/unchecked", { namespaceId, name }, signal) : undefined;
+      return [...(unchecked?.instances ?? []), ...(unchecked?.mcpEndpoints ?? [])];
+    },
     [count],
     { refreshSeconds: 10 },
   );

@@ -132,7 +132,8 @@ def list_services(
     with suppress(ClientError):  # a user of the client API, or a server of an earlier release
         if found.hosts and not found.is_stale and client.places.is_own_server(over_grpc=True):  # it costs no request
             if any(not each.ephemeral for each in found.hosts):
-                named = client.naming.unchecked(service, group=group).instances
+                answer = client.naming.unchecked(service, group=group)
+                named = [each for each in (*answer.instances, *answer.mcp_endpoints) if each.group == group]
                 unchecked = {(it.ip, it.port, it.cluster_name) for it in named}
             weights = client.naming.weights(service, group=group).instances
             weighted = {(it.ip, it.port, it.cluster) for it in weights if it.is_set}
@@ -247,6 +248,8 @@ def _print_service(
         *first, metadata = _row(each)
         state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
         state = state or ("unchecked" if (each.ip, each.port, each.cluster) in unchecked else "")
+        if state == "unchecked" and each.healthy:
+            first[-1] = "unknown"
         for mark, places in (("withheld", withheld), ("weight-set", weighted)):
             if (each.ip, each.port, each.cluster) in places:
                 state = f"{state},{mark}".lstrip(",")

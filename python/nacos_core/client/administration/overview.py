@@ -65,7 +65,7 @@ async def _add_unchecked(remote: Remote, namespace: str, overview: Overview) -> 
         found = await remote.get("/nacos/v3/console/ns/unchecked", UncheckedInstances, namespaceId=namespace)
     except AccessDenied, NotSupported, NoSuchRoute:  # the part for services reports a refusal
         return
-    overview.unchecked_instances = found.instances
+    overview.unchecked_instances, overview.unchecked_endpoints = found.instances, found.mcp_endpoints
     if not found.is_complete:
         overview.unknown.append("health checks: a member has not answered, or has too many unchecked instances to name")
 

@@ -79,20 +79,19 @@ def _open(host: Host) -> None:
     refused = host.keep(RefusedBeats(context))
     context.refusal_watchers.append(refused.note)
     context.cluster_query.answer(REFUSED_BEATS, refused.learn)
-    if reach := host.keep(_find_reach(host.settings)):
-        checks = HealthChecks(
-            hub=host.hub,
-            reach=reach,
-            dial=ports.dial_tcp,
-            probe=ports.probe_ports,
-            run_in_thread=host.run_in_thread,
-            rng=random.Random(host.random_bytes(8)),
-            switches=lambda: switches.current,
-            propose=host.proposer.propose,
-            process_events=host.process_events,
-            supervisor=host.supervisor,
-        )
-        context.cluster_query.answer(UNCHECKED, host.keep(checks).list_unchecked)
+    checks = HealthChecks(
+        hub=host.hub,
+        reach=host.keep(_find_reach(host.settings)),
+        dial=ports.dial_tcp,
+        probe=ports.probe_ports,
+        run_in_thread=host.run_in_thread,
+        rng=random.Random(host.random_bytes(8)),
+        switches=lambda: switches.current,
+        propose=host.proposer.propose,
+        process_events=host.process_events,
+        supervisor=host.supervisor,
+    )
+    context.cluster_query.answer(UNCHECKED, host.keep(checks).list_unchecked)
 
 
 async def _start(host: Host) -> None:
@@ -124,8 +123,8 @@ async def _start(host: Host) -> None:
         process_events=host.process_events,
     )
     host.keep_running("metadata expiry", expiry)
-    if context.own(Reach):
-        host.keep_running("health checks", context.own(HealthChecks).run)
+    # A node that may check nothing still ends the results of its earlier checks.
+    host.keep_running("health checks", context.own(HealthChecks).run)
 
 
 def _drop_removed_services(context: Context) -> None:

@@ -178,6 +178,21 @@ def test_unchecked_instances_are_named_only_to_their_readers() -> None:
             assert [len(each.naming.unchecked("db").instances) for each in (admin, ann)] == [1, 0]
 
 
+def test_fixed_address_of_an_mcp_server_is_named_until_it_has_a_check() -> None:
+    specification = {"name": "weather", "protocol": "mcp-sse", "versionDetail": {"version": "1.0.0"}}
+    endpoint = {"type": "DIRECT", "data": {"address": "127.0.0.1", "port": "1"}}
+    form = {"serverSpecification": json.dumps(specification), "endpointSpecification": json.dumps(endpoint)}
+    cluster = {"serviceName": "weather::1.0.0", "groupName": "mcp-endpoints", "clusterName": "DEFAULT", "checkPort": 1}
+    with stopped.server() as server:
+        client, port = server.client(), int(server.address.rpartition(":")[2])
+        assert call_http(port, "POST", f"{ADMIN}/ai/mcp", form=form).status == 200
+        overview = client.cluster.overview()
+        assert ([each.service for each in overview.unchecked_endpoints], overview.is_well) == (["weather::1.0.0"], True)
+        check = cluster | {"useInstancePort4Check": "true", "healthChecker": '{"type":"TCP"}'}
+        assert call_http(port, "PUT", f"{ADMIN}/ns/cluster", form=check).status == 200
+        assert client.cluster.overview().unchecked_endpoints == []
+
+
 def test_servers_for_tests_check_only_if_asked() -> None:
     for is_asked in (False, True):
         with stopped.server(health_checks=is_asked) as server, socket.socket() as dead:

@@ -177,15 +177,20 @@ def set_health(call: Call, asked: ChangedHealth) -> Deferred:
         raise RequestError(
             400, PARAMETER_MISSING if call.version == 3 else HEALTH_PARAMETER, "Param 'healthy' is required."
         )
-    found = find_service(call, key)
-    cluster = None if found is None else _read_checked_service(found).clusters.get(name.cluster_name)
-    if cluster is None or cluster.health_checker["type"] != "NONE":
+    if not has_no_check(call, key, name.cluster_name):
         raise RequestError(400, CHECK_RUNNING, f"health check is still working, service: {grouped(key)}")
     persistent = (each for each in read_instances(call.context.hub.naming.all_instances(*key)) if not each.ephemeral)
     if (name.ip, name.port, name.cluster_name) not in ((each.ip, each.port, each.cluster) for each in persistent):
         text = f"no persistent instance {name.ip}:{name.port} in cluster {name.cluster_name} of service {grouped(key)}"
         raise RequestError(404, NOT_FOUND, text)
     return change_service(call, key, SetHealth(name, asked.healthy, read_operator(call)[0] or ""))
+
+
+def has_no_check(call: Call, key: Key, cluster_name: str) -> bool:
+    """Return whether the health check of a cluster is NONE."""
+    found = find_service(call, key)
+    cluster = None if found is None else _read_checked_service(found).clusters.get(cluster_name)
+    return cluster is not None and cluster.health_checker["type"] == "NONE"
 
 
 def _listed(call: Call, service: Key, cluster: str, *, healthy_only: bool) -> Hosts:
