@@ -22,6 +22,7 @@ from nacos_core.features.accounts.tasks import protection
 from nacos_core.features.ai.api import endpoints as mcp
 from nacos_core.features.audit import api as audit
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
+from nacos_core.features.changes.rollouts.hung import HUNG, HungClient
 from nacos_core.features.changes.rollouts.survey import Report
 from nacos_core.features.changes.rollouts.tasks import driver as rollouts
 from nacos_core.features.changes.rollouts.tasks import forecast
@@ -87,7 +88,7 @@ CASES = [
             (
                 '[{"clientIp":"ip","md5":"a","currentMd5":"b","isSelected":true,"clientId":null,"clientPort":null,'
                 '"appName":null,"version":null,"grayName":null,"isBehind":false,"behindSince":null,"state":"received",'
-                '"reason":"","warning":"","isReporting":false}]',  # members of 0.7.0 ignore and omit the last two
+                '"reason":"","warning":"","isReporting":false,"isInteractive":false}]',  # 0.8.0 lacks the last
             )
         ],
     ),
@@ -155,7 +156,13 @@ CASES = [
         receivers.REPORTS,
         "config-reports",
         (KEY, JSON_KEY),
-        ([ClientReport("id", "ip", "m", "applied", 1)], '[["id","ip","m","applied",1,"","",false,"",false]]'),
+        ([ClientReport("id", "ip", "m", "applied", 1)], '[["id","ip","m","applied",1,"","",false,"",false,false]]'),
+    ),
+    in_json(
+        HUNG,
+        "hung-clients",
+        ([KEY], JSON_KEYS),
+        ([HungClient(KEY, "ip", "a", "m", 1)], f'[[{JSON_KEY},"ip","a","m",1]]'),
     ),
     in_json(audit.REACH_TOPIC, "audit-reach", (None, "null"), (0, "0")),
     in_json(rotation.EXPIRY_TOPIC, "latest-expiry", (None, "null"), (1, "1")),

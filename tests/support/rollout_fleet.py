@@ -62,12 +62,22 @@ class Application:
         self.is_fragile = True
         self.instance_ip = ""
         """Where it registers an instance when it connects over gRPC."""
+        self.name, self.labels = "", {}
+        self.verdict = ""
+        """What it reports on each content except the first, which it applies; empty: it sends no reports."""
+        self.is_frozen = False
+        self._send_report: Callable[[bool], Awaitable[None]] | None = None
         self._fleet, self._life, self._run = fleet, trio.CancelScope(), trio.CancelScope()
         self._md5 = ""
         fleet.nursery.start_soon(self._live)
 
     def stop(self) -> None:
         self._life.cancel()
+
+    async def end_in_order(self) -> None:
+        await self._send_report(True)
+        await trio.sleep(0.1)
+        self.stop()
 
     def restart(self) -> None:
         self._run.cancel()
@@ -106,11 +116,22 @@ class Application:
     async def _listen(self, stream) -> None:
         engine = GrpcEngine("node:9848")
         pushes = engine.open_stream()
-        engine.send(pushes, "ConnectionSetupRequest", {}, b"{}")
+        engine.send(
+            pushes, "ConnectionSetupRequest", {}, json.dumps({"labels": {"AppName": self.name} | self.labels}).encode()
+        )
 
         def call(kind: str, body: dict) -> None:
             engine.call(kind, {}, json.dumps(body).encode())
 
+        async def send_report(is_last: bool) -> None:
+            outcome = self.verdict if len(self.seen) > 1 else "applied"
+            call(
+                "ConfigReportRequest",
+                {"reports": [_LISTENED | {"md5": self._md5, "outcome": outcome}], "isLast": is_last},
+            )
+            await stream.send_all(engine.take_output())
+
+        self._send_report = send_report
         if self.instance_ip:
             instance = {"ip": self.instance_ip, "port": 80}
             service = {"namespace": "public", "groupName": "DEFAULT_GROUP", "serviceName": "orders"}
@@ -119,6 +140,8 @@ class Application:
         while True:
             if output := engine.take_output():
                 await stream.send_all(output)
+            if self.is_frozen:
+                await trio.sleep_forever()
             for message in engine.feed(await _receive(stream)):
                 if not isinstance(message, Message):
                     continue
@@ -134,6 +157,8 @@ class Application:
                     # The official Python client reports a change only after its next notification.
                     contexts = [_LISTENED | {"md5": before if self.seen[-1] == "quiet" else self._md5}]
                     call("ConfigBatchListenRequest", {"listen": True, "configListenContexts": contexts})
+                    if self.verdict:
+                        await send_report(False)
 
 
 class Fleet:
@@ -161,12 +186,15 @@ class Fleet:
         process.nursery.start_soon(serve)
         return ours
 
-    async def add(self, count: int = 20, *, polls: bool | None = None, ip: str = "", on=NAMES) -> list[Application]:
+    async def add(
+        self, count: int = 20, *, polls: bool | None = None, ip: str = "", on=NAMES, **more: object
+    ) -> list[Application]:
         """Start applications. By default every second one polls."""
         first = len(self.applications)
         for n in range(first, first + count):
             is_poller = n % 2 == 1 if polls is None else polls
             self.applications.append(Application(self, ip or f"10.0.0.{n + 1}", on[n % len(on)], polls=is_poller))
+            vars(self.applications[-1]).update(more)
         await trio.sleep(0.5)
         return self.applications[first:]
 

@@ -1,9 +1,11 @@
 """The labels with which a client introduces itself to a server (protocol/grpc.md section 2)."""
 
 import re
+import sys
 from collections.abc import Mapping
 from typing import Final
 
+from nacos_core.common.names import INTERACTIVE_LABEL
 from nacos_core.errors import SettingsError
 
 _LABELS_COUNT_MAX: Final = 60
@@ -14,8 +16,13 @@ _WORD: Final = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
 """Names and values that the expression of a gray release can contain."""
 
 
-def connection_labels(application: str | None, labels: Mapping[str, str] | None) -> dict[str, str]:
+def connection_labels(
+    application: str | None, labels: Mapping[str, str] | None, *, is_person: bool = False
+) -> dict[str, str]:
     """Return the labels for the setup of a connection. Those of the program get the prefix ``app_``, as in Java.
+
+    Args:
+        is_person: the client has the login of a person. One in a notebook or at a prompt of Python is a person's too.
 
     Raises:
         SettingsError: a server would drop a label, or no gray release could select it.
@@ -36,4 +43,6 @@ def connection_labels(application: str | None, labels: Mapping[str, str] | None)
             rule = f"use a text of 1 to {_APPLICATION_CHARACTERS_MAX} characters"
             raise SettingsError(f"invalid application {application!r}: {rule}")
         found["AppName"] = application
+    if is_person or hasattr(sys, "ps1") or sys.flags.interactive:  # the kernels of IPython also set a prompt
+        found[INTERACTIVE_LABEL] = "true"
     return found

@@ -192,7 +192,9 @@ async def open_client(
         cache=environment.read("CACHE") if cache is None else cache,
         request_timeout_seconds=request_timeout_seconds,
         chance=chance,
-        labels=connection_labels(application, labels),
+        labels=connection_labels(
+            application, labels, is_person=isinstance(login, SavedLogin) and bool(saved.expires_ms)
+        ),
     ) as client:
         yield client
 

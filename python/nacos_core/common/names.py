@@ -7,6 +7,8 @@ Key: TypeAlias = tuple[str, str, str]
 
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_GROUP: Final = "DEFAULT_GROUP"
+INTERACTIVE_LABEL: Final = "interactive"
+"""With the value ``true``, it marks the connection of a person. Such a client decides no rollout."""
 RECEIPT_HEADER: Final = "nacos-receipt"
 """Asks what a write has done. A number is the time in ms for which its answer may wait for warnings."""
 ERROR_HEADER: Final = "nacos-error"

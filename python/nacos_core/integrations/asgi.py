@@ -18,7 +18,7 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.errors import SettingsError
 from nacos_core.integrations.listeners import list_listeners
-from nacos_core.integrations.presence import DRAIN_SECONDS, Presence
+from nacos_core.integrations.presence import DRAIN_SECONDS, Presence, announce_end
 from nacos_core.integrations.readiness import Ready, find_loop
 from nacos_core.system.platforms import PLATFORM
 
@@ -149,6 +149,7 @@ class _Lifespan:
         self._has_received = True
         if (message := await self._receive())["type"] == "lifespan.shutdown":
             await self.leave()
+            await anyio.to_thread.run_sync(announce_end)
         return message
 
     async def _send_event(self, message: Message) -> None:

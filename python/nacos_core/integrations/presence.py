@@ -14,7 +14,7 @@ from typing import Final
 
 from anyio.lowlevel import EventLoopToken
 
-from nacos_core.client import ClientError, Instance, environment
+from nacos_core.client import ClientError, Instance, environment, hooks
 from nacos_core.client.blocking import BlockingClient, connect
 from nacos_core.client.naming import check_types
 from nacos_core.errors import SettingsError
@@ -195,6 +195,15 @@ class Presence:
             except ClientError as error:
                 _logger.warning("cannot leave service %s now: %s", self.service, error)
             self._deregistered_at = monotonic_seconds()
+
+
+def announce_end() -> None:
+    """Tell the servers that this process ends in order. uvicorn ends by its signal, so no client gets closed."""
+    hooks.notice_fork()
+    for client in list(hooks.open_clients):
+        if isinstance(client, BlockingClient) and (background := client._background) and (opened := background.opened):
+            with suppress(ClientError):
+                background.wait_for(opened.config._reporter.say_goodbye())
 
 
 def find_ip(hosts: Sequence[str], servers: Sequence[str]) -> str:

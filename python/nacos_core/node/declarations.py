@@ -59,6 +59,12 @@ class Hooks:
             if feature.on_redirect is not None:
                 feature.on_redirect(self._find_context(), connection)
 
+    def on_silent(self, connections: list[int]) -> None:
+        """See ``Feature.on_silent``."""
+        for feature in self._features:
+            if feature.on_silent is not None:
+                feature.on_silent(self._find_context(), connections)
+
     def on_broken_poll(self, request: WaitingRequest) -> None:
         """See ``Feature.on_broken_poll``."""
         for notify in self._on_broken_poll:

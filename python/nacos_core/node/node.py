@@ -256,6 +256,7 @@ class Node(NodeParts, Visited, WithClient):
                 wall_clock=self._wall_clock,
                 process_events=self._process_events,
                 on_scan=self._pushes.check_listeners,
+                on_silent=self._hooks.on_silent,
             ),
         )
 

@@ -127,6 +127,8 @@ class ListeningClient(msgspec.Struct, rename="camel"):
     """What the client finds doubtful in the version that it has applied, such as a key that it ignores."""
     is_reporting: bool = False
     """It has reported on this or an earlier version, so its verdict can be awaited."""
+    is_interactive: bool = False
+    """Its reports come from a person, as in a notebook. They decide nothing."""
 
     replaced_at = OptionalTime("behind_since")
 
@@ -155,6 +157,7 @@ class OtherRejection(msgspec.Struct, rename="camel"):
     gray_name: str | None
     reason: str
     reported: int
+    is_interactive: bool = False
 
     reported_at = Time("reported")
 
@@ -200,14 +203,15 @@ class Delivery(msgspec.Struct, rename="camel"):
 
     @property
     def rejections(self) -> list[ListeningClient | OtherRejection]:
-        """The clients that have rejected the formal version."""
-        others = [each for each in self.other_rejections if each.gray_name is None]
-        return [*(each for each in self.formal_clients if each.state == "rejected"), *others]
+        """The applications that have rejected the formal version. Interactive clients are not among them."""
+        others = [each for each in self.other_rejections if each.gray_name is None and not each.is_interactive]
+        return [*(it for it in self.formal_clients if it.state == "rejected" and not it.is_interactive), *others]
 
     @property
     def is_settled(self) -> bool:
-        """Whether each listener has given its verdict on the formal version, or has it and never gives one."""
-        states = {each.state for each in self.formal_clients if each.is_reporting or each.state == "behind"}
+        """Whether each application has given its verdict on the formal version, or has it and never gives one."""
+        applications = (each for each in self.formal_clients if not each.is_interactive)
+        states = {each.state for each in applications if each.is_reporting or each.state == "behind"}
         return not self.silent_member_count and states.isdisjoint({"behind", "received"})
 
 

@@ -63,6 +63,8 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """Returns connections that would lose something by a move to another member."""
     on_redirect: Callable[[Context, int], None] | None = None
     """Gets each connection whose client is sent to another member."""
+    on_silent: Callable[[Context, list[int]], None] | None = None
+    """Gets the connections that are about to be closed because their clients do not respond."""
     on_broken_poll: Callable[[Context, WaitingRequest], None] | None = None
     """Gets each long poll whose client has closed its connection."""
     metrics: Callable[[Context], Iterable[Family]] | None = None

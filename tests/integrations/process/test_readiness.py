@@ -14,6 +14,7 @@ import pytest
 
 import nacos_core
 from nacos_core import SettingsError
+from nacos_core.features.config.reports import ClientReports
 from nacos_core.integrations.gunicorn import register
 from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.registration import Registered
@@ -134,6 +135,19 @@ def test_instance_follows_ready(command: str, name: str, node: NodeThread, clien
         wait_until(lambda: client.naming.list("model").hosts)
         (tmp_path / "unready").touch()
         wait_until(lambda: not client.naming.list("model").hosts)
+
+
+@pytest.mark.thorough
+def test_uvicorn_ends_in_order_for_rollouts(node: NodeThread, client: Any, tmp_path: Path) -> None:
+    settings = "import nacos_core\nsettings = nacos_core.connect().config.live('model.yaml', dict)\n"
+    (tmp_path / "model.py").write_text(MODEL + settings)
+    client.config.publish("model.yaml", "size: 1")
+    with serve(tmp_path, node.url, "uvicorn --port 0 model:asgi") as server:
+        wait_until(lambda: client.naming.list("model").hosts)
+        server.terminate()
+        server.wait(PATIENCE_S)
+    reports = node.node._context.own(ClientReports).find(("public", "DEFAULT_GROUP", "model.yaml"))
+    assert [(each.outcome, each.is_last) for each in reports] == [("applied", True)]
 
 
 @pytest.mark.parametrize("failure", ["false", "error", pytest.param("hang", marks=pytest.mark.thorough)])

@@ -230,7 +230,7 @@ function columnsOf(kinds: ReadonlyMap<string, string>): Column<Receiver>[] {
       name: "application",
       title: t("application"),
       width: "minmax(80px, 1fr)",
-      cell: (row) => (row.appName === "unknown" ? "" : row.appName),
+      cell: (row) => [row.appName !== "unknown" && row.appName, row.isInteractive && `(${t("interactive")})`].filter(Boolean).join(" "),
       isSortable: true,
       isOptional: true,
     },

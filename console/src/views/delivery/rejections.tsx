@@ -6,7 +6,7 @@ const REASONS_SHOWN_COUNT = 5;
 const CLIENTS_SHOWN_COUNT = 3;
 
 type Delivery = Data<"/nacos/v3/console/cs/config/delivery">;
-type Remark = Pick<Delivery["clients"][number], "reason" | "grayName" | "appName" | "clientIp"> & { note?: string };
+type Remark = Pick<Delivery["clients"][number], "reason" | "grayName" | "appName" | "clientIp" | "isInteractive"> & { note?: string };
 
 /** Say why clients have rejected a current version. This includes those that have failed at their start. */
 export function Rejections({ delivery, children }: { delivery: Delivery; children?: ComponentChildren }) {
@@ -42,9 +42,9 @@ export function Warnings({ delivery }: { delivery: Delivery }) {
 
 function Remarks({ remarks }: { remarks: readonly Remark[] }) {
   const clients = new Map<string, Set<string>>();
-  for (const { reason, grayName, appName, clientIp, note } of remarks) {
+  for (const { reason, grayName, appName, clientIp, isInteractive, note } of remarks) {
     const text = [grayName && t("grayRelease", { name: grayName }), reason || t("noReason")].filter(Boolean).join(": ");
-    const name = [appName !== "unknown" && appName, clientIp, note].filter(Boolean).join(" ");
+    const name = [appName !== "unknown" && appName, clientIp, isInteractive && `(${t("interactive")})`, note].filter(Boolean).join(" ");
     clients.set(text, (clients.get(text) ?? new Set<string>()).add(name));
   }
   return (

@@ -16,6 +16,7 @@ export const t = textsOf({
   current: ["Current version", "当前版本"],
   grayRelease: ["Gray release {name}", "灰度发布 {name}"],
   group: ["Group", "分组"],
+  interactive: ["interactive", "交互式"],
   knownCurrent: ["Not all are known", "信息不完整"],
   library: ["Library", "客户端版本"],
   loading: ["Is loading it", "正在加载"],

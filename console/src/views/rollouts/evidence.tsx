@@ -15,8 +15,10 @@ const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "rejectedCo
 
 type Row = [name: string, result: ComponentChildren];
 
-export function Evidence({ rollout: { selected, others, evidence, endTime } }: { rollout: Rollout }) {
+export function Evidence({ rollout: { selected, others, evidence, endTime, state } }: { rollout: Rollout }) {
   const { clientsCount, instancesCount, appliedCount, rejectedCount, unheardCount, allowedCount, checks } = evidence;
+  // A step begins with all its addresses behind. That is a trouble only if the rollout stops because of it.
+  const isDelivering = !endTime && state !== "waiting";
   const warning = (text: string) => <span class="tag warn">{text}</span>;
   const watched = [
     clientsCount && t("clientsCount", { count: clientsCount }),
@@ -24,7 +26,7 @@ export function Evidence({ rollout: { selected, others, evidence, endTime } }: {
     formatDuration(evidence.seconds),
   ];
   const rows: Row[] = [
-    [t("selected"), selected.count > 0 && <Addresses group={selected} isPast={endTime > 0} />],
+    [t("selected"), selected.count > 0 && <Addresses group={selected} isPast={endTime > 0} isDelivering={isDelivering} />],
     [t("others"), others.count > 0 && <Addresses group={others} isPast={endTime > 0} />],
     [t("withoutCanary"), evidence.withoutCanary],
     [t("watched"), selected.count ? watched.filter(Boolean).join(" · ") : warning(t("noClient"))],
@@ -61,8 +63,8 @@ export function Evidence({ rollout: { selected, others, evidence, endTime } }: {
   );
 }
 
-function Addresses({ group, isPast }: { group: Rollout["selected"]; isPast: boolean }) {
-  const troubles = TROUBLES.filter((each) => group[each]);
+function Addresses({ group, isPast, isDelivering = false }: { group: Rollout["selected"]; isPast: boolean; isDelivering?: boolean }) {
+  const troubles = TROUBLES.filter((each) => group[each] && !(isDelivering && each === "behindCount"));
   const count = troubles.reduce((rest, each) => rest - group[each], group.count);
   return (
     <>
@@ -72,6 +74,7 @@ function Addresses({ group, isPast }: { group: Rollout["selected"]; isPast: bool
           {t(each, { count: group[each] })}
         </span>
       ))}
+      {isDelivering && group.behindCount > 0 && <span class="muted">{t("delivering")}</span>}
     </>
   );
 }

@@ -12,6 +12,7 @@ export const t = textsOf({
   clientsCount: ["{count} {client|clients}", "{count} 个客户端"],
   configsCount: ["{count} {configuration|configurations}", "{count} 个配置"],
   continue: ["Continue", "继续"],
+  delivering: ["Delivering the new version…", "正在下发新版本…"],
   evidence: ["Evidence", "依据"],
   failingCount: ["{count} with a failing health path", "{count} 个健康检查失败"],
   goneCount: ["{count} disconnected", "{count} 个已断开"],

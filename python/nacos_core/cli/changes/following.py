@@ -181,7 +181,9 @@ def describe_rollout(rollout: RolloutStatus, name: str) -> str:
     text = f"{name}: {rollout.state}, step {describe_step(rollout)}"
     if rollout.step and not rollout.end_time:
         groups = {"new version": rollout.selected, "old version": rollout.others}
-        if counts := [f"{label}: {_describe_health(group)}" for label, group in groups.items() if group.count]:
+        if counts := [
+            f"{label}: {_describe_health(group, rollout.state)}" for label, group in groups.items() if group.count
+        ]:
             text += ", " + "; ".join(counts)
     text += f": {rollout.reason}" if rollout.reason else ""
     if rollout.state not in _RESTING:
@@ -190,6 +192,9 @@ def describe_rollout(rollout: RolloutStatus, name: str) -> str:
     return text + (f'. A client says: "{rejection}"' if rejection else "") + f". It {rollout.evidence.summary}."
 
 
-def _describe_health(group: WatchedAddresses) -> str:
+def _describe_health(group: WatchedAddresses, state: str) -> str:
+    """A step begins with all its addresses behind. That is no trouble until the rollout stops because of it."""
     failed_count = sum(getattr(group, field) for field in group.__struct_fields__ if field != "count")
-    return f"{group.count - failed_count} of {group.count} healthy"
+    awaited_count = 0 if state == "waiting" else group.behind_count
+    awaited = f" ({awaited_count} not reached yet)" if awaited_count else ""
+    return f"{group.count - failed_count + awaited_count} of {group.count} healthy{awaited}"

@@ -63,6 +63,10 @@ def _print(out: Printer, id: str, key: Key, found: Delivery) -> None:
     if gray_count := len(found.clients) - len(found.formal_clients):
         parts.append(f"{count_of(gray_count, 'client')} of gray releases without it")
     remarks = [("rejected", each.reason or "no reason given") for each in found.rejections]
+    people = [each for each in found.formal_clients if each.is_interactive and each.state == "rejected"]
+    if people:
+        parts.append(f"{count_of(len(people), 'interactive client')} rejected it")
+    remarks += [("rejected in an interactive client", each.reason or "no reason given") for each in people]
     remarks += [("warning", each.warning) for each in found.formal_clients if each.warning]
     fields = {"changeId": id or None, "namespaceId": key[0], "groupName": key[1], "dataId": key[2], "delivery": found}
     out.result(fields, f"{key[2]}: {', '.join(parts)}")

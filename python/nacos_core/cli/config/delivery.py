@@ -83,7 +83,7 @@ def _row(each: ListeningClient | OtherRejection, suffix: str, state: str) -> tup
     warning = getattr(each, "warning", "")
     return (
         each.client_ip + suffix,
-        each.application or "",
+        (each.application or "") + " (interactive)" * each.is_interactive,
         version,
         state,
         f"warning: {warning}" if warning else each.reason,

@@ -2,6 +2,7 @@
 
 import os
 import re
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from functools import partial, wraps
@@ -15,7 +16,7 @@ from nacos_core.cli.shared import credentials, kinds
 from nacos_core.cli.shared.commands import combine, flag, option
 from nacos_core.cli.shared.own_node import find_own_node
 from nacos_core.cli.shared.target import CommandReader, Target
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, INTERACTIVE_LABEL, namespace_of
 from nacos_core.common.wording import Reader, join
 
 if TYPE_CHECKING:
@@ -167,6 +168,8 @@ class ServerOptions(NamedTuple):
         # Over HTTP, these would print the first state and then miss all changes.
         session = partial(Session, waits_for_server=False) if command in ("watch", "subscribe") else FallbackSession
         labels = {"nacos-core.command": command}  # so its reads are no sign of a caller
+        if command == "watch" and sys.stdout.isatty():
+            labels[INTERACTIVE_LABEL] = "true"
         return nacos_core.BlockingClient(
             self.plan_client(partial(session, reader=reader or CommandReader({})), namespace, cache, labels)
         )

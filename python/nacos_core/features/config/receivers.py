@@ -111,7 +111,7 @@ def join_reports(clients: Sequence[ListeningClient], reports: Iterable[ClientRep
     for report in keep_latest(reports):
         listener = connected.get(report.client)
         if listener is not None:
-            listener.is_reporting = True
+            listener.is_reporting, listener.is_interactive = True, report.is_interactive
         if not report.is_connection:
             by_address.append(report)
         elif listener is not None and listener.current_md5 == report.md5:

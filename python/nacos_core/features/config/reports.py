@@ -4,18 +4,19 @@ Each member keeps the reports that it has received in memory. Clients send them 
 """
 
 from collections import OrderedDict
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Mapping
 from typing import Final, Literal, TypeAlias
 
 import msgspec
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import INTERACTIVE_LABEL, Key
 
 KEPT_SECONDS: Final = 600
 """Lifetime of a report over HTTP, and of one over gRPC after the end of its connection."""
 APPLIED_COUNT_MAX: Final = 50_000
 REJECTED_COUNT_MAX: Final = 10_000
 """Reports that a member keeps. Beyond each limit, the oldest of that kind is dropped."""
+INTERACTIVE_COUNT_MAX: Final = 10_000
 
 Outcome: TypeAlias = Literal["applied", "rejected"]
 
@@ -40,6 +41,8 @@ class ClientReport(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Over gRPC: a name that the client keeps from one connection to the next."""
     is_last: bool = False
     """Its program is ending in order."""
+    is_interactive: bool = False
+    """It comes from a person, as in a notebook."""
 
 
 class ClientReports:
@@ -48,6 +51,8 @@ class ClientReports:
     def __init__(self) -> None:
         self.received_counts: dict[Outcome, int] = {"applied": 0, "rejected": 0}
         """Reports since the start, without repetitions."""
+        self.interactive: OrderedDict[str, None] = OrderedDict()
+        """The ids of the latest connections of people, also of those that have closed."""
         self._reports: dict[Key, dict[str, ClientReport]] = {}
         self._seen_ms: dict[Outcome, OrderedDict[tuple[Key, str], int]] = {
             "applied": OrderedDict(),
@@ -62,6 +67,13 @@ class ClientReports:
     def keys(self) -> Iterable[Key]:
         """The configurations with reports."""
         return self._reports.keys()
+
+    def note_connection(self, id: str, labels: Mapping[str, str]) -> None:
+        """Record whether a new connection is that of a person. A label of the application overrides the client's."""
+        if labels.get(f"app_{INTERACTIVE_LABEL}", labels.get(INTERACTIVE_LABEL)) == "true":
+            self.interactive[id] = None
+            if len(self.interactive) > INTERACTIVE_COUNT_MAX:
+                self.interactive.popitem(last=False)
 
     def add(self, key: Key, report: ClientReport) -> None:
         """Store a report in place of the earlier one of its client."""

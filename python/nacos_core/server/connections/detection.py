@@ -29,8 +29,12 @@ async def run_detection(
     wall_clock: WallClock,
     process_events: Callable[[], None],
     on_scan: Callable[[], None] = lambda: None,
+    on_silent: Callable[[list[int]], None] = lambda connections: None,
 ) -> None:
-    """Run until cancelled. ``on_scan`` lets further checks of clients share the timer."""
+    """Run until cancelled. ``on_scan`` lets further checks of clients share the timer.
+
+    ``on_silent`` gets the connections that are about to be closed.
+    """
     probed: dict[int, float] = {}
     while True:
         wait_seconds = DETECTION_INTERVAL_SECONDS
@@ -40,14 +44,21 @@ async def run_detection(
         await trio.sleep_until(due_at)
         if trio.current_time() > due_at + _PAUSE_SECONDS:
             probed = {}
-        probed = detect(hub, probed, wall_clock(), trio.current_time())
+        probed = detect(hub, probed, wall_clock(), trio.current_time(), on_silent)
         on_scan()
         process_events()
 
 
-def detect(hub: Hub, probed: dict[int, float], now_ms: int, now: float) -> dict[int, float]:
+def detect(
+    hub: Hub,
+    probed: dict[int, float],
+    now_ms: int,
+    now: float,
+    on_silent: Callable[[list[int]], None] = lambda connections: None,
+) -> dict[int, float]:
     """Scan once. ``probed`` has the response deadline of each probed connection. Return it for the next scan."""
     still_probed: dict[int, float] = {}
+    silent: list[int] = []
     for connection in hub.connections.idle(now_ms, DETECTION_IDLE_MS):
         deadline = probed.get(connection)
         if deadline is None:
@@ -56,6 +67,10 @@ def detect(hub: Hub, probed: dict[int, float], now_ms: int, now: float) -> dict[
         elif now < deadline:
             still_probed[connection] = deadline
         else:
-            _logger.info("closing a client connection that does not respond: connection=%d", connection)
-            hub.connections.close_silent(connection, now_ms)
+            silent.append(connection)
+    if silent:
+        on_silent(silent)
+    for connection in silent:
+        _logger.info("closing a client connection that does not respond: connection=%d", connection)
+        hub.connections.close_silent(connection, now_ms)
     return still_probed

@@ -21,7 +21,11 @@ NOBODY = {f"{each}Count": 0 for each in ("gone", "interrupted", "unhealthy", "be
 @pytest.mark.parametrize(
     ("selected", "others", "counts"),
     [
-        ({"count": 1, "behindCount": 1}, {"count": 19}, ", new version: 0 of 1 healthy; old version: 19 of 19 healthy"),
+        (
+            {"count": 1, "behindCount": 1},
+            {"count": 19},
+            ", new version: 1 of 1 healthy (1 not reached yet); old version: 19 of 19 healthy",
+        ),
         ({"count": 20, "goneCount": 1, "unhealthyCount": 2}, {"count": 0}, ", new version: 17 of 20 healthy"),
         ({"count": 0}, {"count": 0}, ""),
     ],

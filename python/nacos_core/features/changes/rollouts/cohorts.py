@@ -64,10 +64,10 @@ def _find_services(
 ) -> dict[Key, Cohort]:
     """Return a cohort for each service to which a listener of a configuration belongs."""
     ips, sizes = defaultdict[Key, set[str]](set), Counter[Key]()
-    for ip, application in sorted(set(clients)):
+    for (ip, application), clients_count in sorted(Counter(clients).items()):
         counts = _count_instances(ports, (ip, *other_ips.get(ip, ())))
         if application and not counts:
-            counts[config[0], "", application] = 1
+            counts[config[0], "", application] = clients_count
         for service, count in counts.items():
             if ip not in ips[service]:  # another application at this address has counted these instances
                 ips[service].add(ip)

@@ -9,10 +9,12 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.rollouts import api, commands
+from nacos_core.features.changes.rollouts.hung import HUNG
 from nacos_core.features.changes.rollouts.notes import Notes
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.changes.rollouts.tasks import forecast
 from nacos_core.features.changes.rollouts.tasks.driver import RolloutDriver, end_disturbed
+from nacos_core.features.changes.rollouts.tasks.hung import HungClients
 from nacos_core.features.changes.rollouts.tasks.starting import start_planned
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -28,6 +30,7 @@ def _open(host: Host) -> None:
     host.context.release_steps[RELEASE] = partial(_find_step, host.state[Rollouts])
     host.keep(Notes(host.state[Rollouts]))
     host.context.cluster_query.answer(forecast.TOPIC, partial(forecast.answer_member, host.context))
+    host.context.cluster_query.answer(HUNG, host.keep(HungClients(host)).find)
     host.context.writes.receipts.warners.append(partial(_end_before_answer, host))
 
 
@@ -78,5 +81,6 @@ FEATURE: Final = Feature(
     steps=_steps,
     start=_start,
     on_redirect=_note_redirect,
+    on_silent=lambda context, connections: context.own(HungClients).note(connections),
     on_broken_poll=_note_broken_poll,
 )

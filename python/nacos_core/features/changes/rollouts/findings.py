@@ -62,8 +62,7 @@ class Findings:
         self._are_instances_known = not self._silent_mask and not is_recovering
         self._earlier_sick = set(rollout.sick)
         self._rejections = survey.rejections
-        baseline = (_omit_recycled(each, survey.recycled) for each in rollout.baseline.addresses)
-        pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in baseline]
+        pairs = self._pair_addresses(survey)
         have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
         self._may_still_return = is_recovering or not have_returned
         current_count = sum(each.current_count for each in survey.addresses.values())
@@ -81,9 +80,24 @@ class Findings:
             self._judge(old, new)
         self._whole = self._compare(None, self._is_canary)
         self.selected, self.others = self._whole.selected, self._whole.others
+        self.canaries = set(self._whole.canaries)
         self._comparisons = [self._whole]
         if len(rollout.cohorts) > 1:
             self._comparisons = [self._compare(each, each.ips) for each in rollout.cohorts]
+
+    def _pair_addresses(self, survey: Survey) -> list[tuple[Address, Address]]:
+        """Return the old and the new state of each address, without the clients that have ended in order."""
+        pairs, has_listeners = [], survey.listeners_count > 0
+        for whole in self._rollout.baseline.addresses:
+            new = survey.addresses.get(whole.ip) or Address(whole.ip, 0)
+            old = _omit_departed(whole, new, survey.departed)
+            if old.healthy_count < whole.healthy_count:  # a program deregisters before it ends
+                self._earlier_sick.discard(old.ip)
+            is_vacant = old is not whole and not (old.listeners_count or new.listeners_count or new.healthy_count)
+            # A vacant address tests nothing any more. Its verdict counts only if no other client can take its place.
+            if not is_vacant or (not has_listeners and old.ip in survey.applied):
+                pairs.append((old, new))
+        return pairs
 
     def _judge(self, old: Address, new: Address) -> None:
         """Record the trouble of an address, from its state in the baseline and in the survey."""
@@ -206,13 +220,22 @@ def _count_accepted(count: int, share: float, tolerance_percent: int) -> float:
     return count * (share + tolerance_percent / 100) + 1e-9  # for rounding errors
 
 
-def _omit_recycled(old: Address, recycled: Container[int]) -> Address:
-    """Return an address of the baseline without the workers that their server has replaced."""
-    kept = [each for each in old.connections if each not in recycled]
+def _omit_departed(old: Address, new: Address, departed: Container[int]) -> Address:
+    """Return an address of the baseline without the clients that have ended in order, and without their instances."""
+    kept = [each for each in old.connections if each not in departed]
     if not (count := len(old.connections) - len(kept)):
         return old
     listeners_count, current_count = old.listeners_count - count, max(old.current_count - count, 0)
-    return msgspec.structs.replace(old, connections=kept, listeners_count=listeners_count, current_count=current_count)
+    # Nobody knows whose instance has left. The address of a worker that was replaced must keep its instances.
+    unreplaced_count = min(count, max(old.listeners_count - new.listeners_count, 0))
+    healthy_count = old.healthy_count - unreplaced_count if listeners_count or new.listeners_count else 0
+    return msgspec.structs.replace(
+        old,
+        connections=kept,
+        listeners_count=listeners_count,
+        current_count=current_count,
+        healthy_count=min(old.healthy_count, max(healthy_count, new.healthy_count)),
+    )
 
 
 def _is_gone(old: Address, new: Address) -> bool:

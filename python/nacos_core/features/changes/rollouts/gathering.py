@@ -21,7 +21,7 @@ def gather(rollout: Rollout, stored: Evidence, survey: Survey, readings: Reading
     verdicts = stored.verdicts if readings is None else assess(rollout, stored.checks, readings, stored.good_before)
     has_failed = is_calm and readings is not None and any(each.state == "bad" for each in verdicts)
     listening = {ip for ip, each in survey.addresses.items() if each.listeners_count}
-    unheard = survey.readers.union(stored.unheard) - listening
+    unheard = survey.readers.union(set(stored.unheard).difference(survey.departed.values())) - listening
     dying = {ip for ip, count in survey.deaths.items() if is_calm and count >= DEATHS_COUNT_MIN}.union(stored.dying)
     return replace(
         stored.count_clients(canaries),

@@ -130,7 +130,8 @@ def _begin_if_testable(
     if staged and isinstance(staged.apply, ApplyFolder) and not survey.listeners_count:
         return _finish_untested(rollout, staged, timers)
     if staged and are_all_single(survey):  # steps would protect nobody, so the last one comes first
-        return _advance(replace(rollout, step=len(rollout.steps) - 1), survey, head)
+        last = _advance(replace(rollout, step=len(rollout.steps) - 1), survey, head)
+        return replace(last, reason=say("skipped")) if isinstance(last, BeginRound) and last.step > 1 else last
     return _advance(rollout, survey, head)
 
 
@@ -275,14 +276,16 @@ class _Evaluation:
             return self._repeat_unclear_step(place_in_step(self._rollout, doubts))
         if untried := self._find_untried():
             return self._repeat_unclear_step(add_names(say("no-canary"), untried))
-        return _advance(self._rollout, self._survey, self._head)
+        passed = _advance(self._rollout, self._survey, self._head)
+        has_skipped = self._rollout.step > 1 and not self._evidence.passed_ms and self._evidence.clients_count
+        return replace(passed, reason=say("skipped")) if isinstance(passed, EndRollout) and has_skipped else passed
 
     def _ask_person(self, finding: Reason, ips: Sequence[str]) -> AnyDecision | None:
         return self._note(place_in_step(self._rollout, with_examples(finding, name_some(ips))))
 
     def _find_untried(self) -> list[Cohort]:
-        """Before the last step, return the cohorts that have come too late for a canary, and could have one."""
-        rollout, canaries = self._rollout, {each.ip for each in self._rollout.canaries}
+        """Before the last step, return the cohorts that could have a canary, but came too late or have lost theirs."""
+        rollout, canaries = self._rollout, self._found.canaries
         if rollout.step != len(rollout.steps) - 1:
             return []
         share = choose(rollout.share, self._survey, rollout.steps[rollout.step - 1]).share
@@ -367,7 +370,23 @@ def _advance(rollout: Rollout, survey: Survey, head: _Head) -> AnyDecision:
     addresses, choice = survey.find_usable(), choose(rollout.share, survey, rollout.steps[rollout.step])
     if not rollout.is_cleared and (choice.overreach or not addresses):
         return NoteRollout(**head, reason=choice.overreach or say("no-listener"))
-    return _begin_round(head, rollout.step + 1, choice.share, survey, addresses)
+    begun = _begin_round(head, rollout.step + 1, choice.share, survey, addresses)
+    reach = _describe_reach(rollout.steps[rollout.step :], choice.share, addresses)
+    return replace(begun, reason=reach) if reach else begun
+
+
+def _describe_reach(steps: Sequence[int], share: Share, addresses: Sequence[Address]) -> Reason:
+    """Say so if the first of these steps reaches as many clients as the next one should, because of its addresses."""
+    counts = [each.listeners_count for each in addresses if share.selects(each.position)]
+    count, total = sum(counts), sum(each.listeners_count for each in addresses)
+    if (
+        len(steps) < 2
+        or count == len(counts)
+        or count <= ceil(total * steps[0] / 100)
+        or count * 100 < total * steps[1]
+    ):
+        return NO_REASON
+    return say("far-reach", percent=steps[0], count=count, total=total) + say("shared-addresses")
 
 
 def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: Reason) -> AnyDecision:

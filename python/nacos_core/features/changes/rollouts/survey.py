@@ -4,7 +4,7 @@ import hashlib
 import zlib
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Container, Iterable, Mapping, Sequence, Set
 from typing import Final
 
 import msgspec
@@ -82,7 +82,7 @@ class Report(msgspec.Struct, array_like=True):
     trying: set[str] = set()
     """Addresses whose ``sync`` gets the new version, and has neither applied nor rejected it yet."""
     departures: set[tuple[str, str, int]] = set()
-    """Clients of the baseline that have applied their version and ended in order: address, application, connection."""
+    """Clients of this round that have applied their version and ended in order: address, application, connection."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -109,8 +109,8 @@ class Survey(msgspec.Struct, frozen=True):
     vacated: frozenset[str] = frozenset()
     """Ids of the members that have been down for longer than their clients need to move."""
     cohorts: list[Cohort] = []
-    recycled: frozenset[int] = frozenset()
-    """The connections of those ``Report.departures`` whose application still listens or serves at their address."""
+    departed: dict[int, str] = {}
+    """The addresses of ``Report.departures``, by their connections."""
 
     def with_cohorts(self, keys: Sequence[Key], reports: Mapping[str, Report], ports: Ports) -> Survey:
         """Return the survey with the cohorts of the configurations that its reports are about."""
@@ -156,11 +156,12 @@ def name_application(name: str | None) -> str:
 
 
 def group_listeners(
-    group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str]
+    group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str], people: Container[str] = ()
 ) -> tuple[list[Address], list[list[Listener]]]:
     """Return the addresses in ``Configs.deliveries`` of all configurations of a rollout, and the listeners of each.
 
-    A client counts once, however many of them it listens to. It is current if it has all its versions.
+    A client counts once, however many of them it listens to. It is current if it has all its versions. The
+    connections of ``people`` do not count.
     """
     found: dict[str, Address] = {}
 
@@ -176,6 +177,8 @@ def group_listeners(
         listeners.append([])
         polls_counts = Counter[str]()  # long polls have no id, so those of one address are numbered
         for it in msgspec.json.decode(each, type=list[_Listener]):
+            if it.client_id in people:
+                continue
             polls_counts[it.client_ip] += it.client_id is None
             client = it.client_ip, it.client_id or polls_counts[it.client_ip]
             if it.gray_name in (None, RELEASE):
@@ -204,7 +207,6 @@ def combine(
     silent = {each: address for each, address in members.items() if each not in reports}
     united = _unite(reports.values())
     addresses = _merge(reports.values(), united.aliases, healthy_counts)
-    listening = {listener for report in reports.values() for found in report.listeners for listener in found}
     return Survey(
         members={each: report.incarnation for each, report in reports.items()},
         addresses=addresses,
@@ -218,11 +220,7 @@ def combine(
         trying=united.trying,
         applied=united.applied,
         rejections=united.rejections,
-        recycled=frozenset(
-            connection
-            for ip, name, connection in united.departures
-            if (ip, name) in listening or (ip in addresses and addresses[ip].healthy_count)
-        ),
+        departed={connection: ip for ip, _, connection in united.departures},
     )
 
 

@@ -70,7 +70,13 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
     await context.background.for_each(clients, versions.add)
     rejections = [
         OtherRejection(
-            each.ip, each.application, versions.name(each.md5), served[each.md5] or None, each.reason, each.reported_ms
+            each.ip,
+            each.application,
+            versions.name(each.md5),
+            served[each.md5] or None,
+            each.reason,
+            each.reported_ms,
+            each.is_interactive,
         )
         for each in rest
         if each.md5 in served

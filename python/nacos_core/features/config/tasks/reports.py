@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 import trio
 
+from nacos_core._core import ConnectionReady
 from nacos_core.common.names import Key
 from nacos_core.features.config import receivers
 from nacos_core.features.config.receivers import (
@@ -31,6 +32,7 @@ class ReportService:
         self._host, self._context = host, host.context
         self._reports = host.keep(ClientReports())
         self._is_expiring = False
+        host.handle(ConnectionReady, lambda event: self._reports.note_connection(event.connection_id, event.labels))
         queries = host.context.cluster_query
         queries.answer(receivers.REPORTS, self._reports.find)
         queries.answer(receivers.REPORT_COUNTS, self._count)
@@ -40,6 +42,8 @@ class ReportService:
 
     def add(self, key: Key, report: ClientReport) -> None:
         """Store a report."""
+        if report.client in self._reports.interactive:
+            report = msgspec.structs.replace(report, is_interactive=True)
         self._reports.add(key, report)
         if not self._is_expiring:
             self._is_expiring = True

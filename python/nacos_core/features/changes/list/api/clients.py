@@ -7,6 +7,7 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.membership.client_topics import DELIVERIES, PlannedDelivery
 from nacos_core.features.changes.list.api.rows import RowBuilder
 from nacos_core.features.changes.list.index import Index
+from nacos_core.features.changes.rollouts.hung import HUNG, find_missing
 from nacos_core.features.changes.rollouts.state import Rollouts
 from nacos_core.features.config.receivers import count_receivers
 from nacos_core.results.changes import ChangeClients, ChangeRow, ReturnedClients
@@ -71,11 +72,17 @@ async def find_returned(call: Call, index: Index, builder: RowBuilder) -> Return
         return None
     found, silent_count = await count_receivers("", context.cluster_query, context.background.for_each)
     counts = {key: found[key] for key in keys if key in found}
-    addresses, gray_count = set[str](), 0
+    hung = list((await context.cluster_query.ask_all(HUNG, keys)).joined())
+    addresses, gray_count, hung_count = set[str](), 0, 0
     behind = [key for key, each in counts.items() if each.behind_count][:_ASKED_COUNT_MAX]
-    for key in [key for key in counts if key in behind or context.hub.configs.grays(*key)]:
+    asked = {*behind, *(each.key for each in hung)}
+    for key in [key for key in keys if key in asked or (key in counts and context.hub.configs.grays(*key))]:
         listeners = list((await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*key, "", ""))).joined())
         addresses.update(each.client_ip for each in listeners if each.md5 != each.current_md5)
+        missing = find_missing((each for each in hung if each.key == key), listeners)
+        addresses.update(each.ip for each in missing)
+        hung_count += len(missing)
         gray_count += sum(bool(each.gray_name) and each.md5 == each.current_md5 for each in listeners)
-    count, lacking_count = sum(it.count for it in counts.values()), sum(it.behind_count for it in counts.values())
+    count = hung_count + sum(each.count for each in counts.values())
+    lacking_count = hung_count + sum(each.behind_count for each in counts.values())
     return ReturnedClients(count, lacking_count, sorted(addresses)[:_NAMED_COUNT_MAX], silent_count, gray_count)

@@ -84,7 +84,12 @@ class Reporter:
 
         await context.background.for_each(keys, list_listeners)
         addresses, listeners = await context.background.run_in_thread(
-            group_listeners, keys[0][1], keys[0][2], deliveries, broken_polls
+            group_listeners,
+            keys[0][1],
+            keys[0][2],
+            deliveries,
+            broken_polls,
+            set(context.own(ClientReports).interactive),
         )
         return Report(round, context.cluster.incarnation, addresses, await self._find_aliases(), listeners=listeners)
 
@@ -95,7 +100,8 @@ class Reporter:
         def add(each: ClientReport) -> None:
             if each.is_last and each.outcome == "applied":
                 departed.add(each.client)
-                if (connection := checksum_of(each.client)) in known:
+                connection = checksum_of(each.client)
+                if connection in known or (each.reported_ms >= rollout.round_ms and not each.is_interactive):
                     report.departures.add((each.ip, name_application(each.application), connection))
 
         for key in keys:
@@ -115,9 +121,11 @@ class Reporter:
 
         def add(reader: tuple[str, str]) -> None:
             ip, connection_id = reader
+            if connection_id in departed or connection_id in self._context.own(ClientReports).interactive:
+                return
             if ip not in known_ips and ip not in listening:
                 report.readers.add(ip)
-            is_new = connection_id and checksum_of(connection_id) not in connections and connection_id not in departed
+            is_new = connection_id and checksum_of(connection_id) not in connections
             if is_new and self._context.hub.naming.client_summary(connection_id) is None:
                 deaths[ip] += 1
 
@@ -133,6 +141,8 @@ class Reporter:
 
         def add(each: ClientReport) -> None:
             if each.md5 != md5 or each.reported_ms < rollout.started_ms or len(each.ip) > ADDRESS_CHARACTERS_MAX:
+                return
+            if each.is_interactive:
                 return
             if each.outcome == "applied":
                 report.applied.add(each.ip)
