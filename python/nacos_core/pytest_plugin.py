@@ -40,7 +40,7 @@ class _OwnModules:
 
 @contextmanager
 def _importing_unchanged() -> Iterator[None]:
-    """Use that finder while a server starts, which imports most of the package."""
+    """Use that finder while a server of a fixture runs. It and its clients import most of the package."""
     sys.meta_path.insert(0, _OwnModules)
     try:
         yield
@@ -116,12 +116,12 @@ def _run_server(config: pytest.Config) -> Iterator[Server]:
     folder = config.getini("nacos_seeds")
     base = config.rootpath if config.inipath is None else config.inipath.parent
     seeds = base / folder if folder else None
-    with ExitStack() as resources:
-        with _importing_unchanged():
-            from nacos_core import testing
+    with _importing_unchanged(), ExitStack() as resources:
+        from nacos_core import testing
 
-            stopped_clock = config.getini("nacos_stopped_clock")
-            server = resources.enter_context(testing.server(seeds=seeds, stopped_clock=stopped_clock))
+        server = resources.enter_context(
+            testing.server(seeds=seeds, stopped_clock=config.getini("nacos_stopped_clock"))
+        )
         try:
             yield server
         finally:

@@ -283,9 +283,9 @@ def find_hooks():
 def test_no_hook_without_a_server():
     assert not find_hooks()
 
-def test_loaders(nacos_server):
-    names = [type(module.__loader__).__name__ for module in (other.part, sys.modules["nacos_core.node.node"])]
-    assert names == ["AssertionRewritingHook", "SourceFileLoader"] and not find_hooks()
+def test_loaders(nacos_client):
+    names = [type(module.__loader__).__name__ for module in (other.part, sys.modules["nacos_core.client.blocking"])]
+    assert names == ["AssertionRewritingHook", "SourceFileLoader"]
 """
 
 
