@@ -64,7 +64,8 @@ class Platform:
 
     def add(self, service, command=None):
         def list_ports():
-            return {each.port for each in self.client.naming.list(service).hosts}
+            found = self.client.naming.list(service)
+            return {each.port for each in found.hosts + found.withheld}
 
         before, process = list_ports(), self.start(command or SERVICES[service])
         wait_until(lambda: list_ports() - before)
