@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from enum import Enum
 from typing import Annotated, NamedTuple, NewType, NotRequired, TypedDict
 
 import annotated_types as at
@@ -181,3 +182,10 @@ def test_annotation_that_is_no_constraint_is_left_alone():
 )
 def test_type_of_pydantic_works_in_each_kind_of_class(library, hint, content, expected):
     assert build(CLASSES[library](hint), f"value: {content}").value == expected
+
+
+@pytest.mark.parametrize("library", CLASSES)
+def test_enum_with_numbers_works_in_each_kind_of_class(library):
+    mode = Enum("Mode", ["FAST", "READ_ONLY"])
+    found = build(CLASSES[library](dict[mode, list[mode]]), "value: {fast: [read-only, 1]}").value
+    assert found == {mode.FAST: [mode.READ_ONLY, mode.FAST]}

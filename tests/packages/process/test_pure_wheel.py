@@ -165,7 +165,19 @@ def test_only_known_modules_need_the_core(pure: Pure) -> None:
     of_templates.add("client.administration.values")
     code, out, err = pure.python("-c", LOAD_ALL)
     assert (code, err) == (0, "")
-    assert set(out.split()) == {"config_folders.reading", "cli", *(f"cli.{name}" for name in of_nodes), *of_templates}
+    with_other_way = {"config_folders.filling", "config_folders.reading"}
+    assert set(out.split()) == {*with_other_way, "cli", *(f"cli.{name}" for name in of_nodes), *of_templates}
+
+
+def test_offline_folder_has_filled_templates(pure: Pure) -> None:
+    item = "{dataId: shop.yaml, group: DEFAULT_GROUP, type: yaml, values: 'true'}"
+    pure.write("seeds/configs/shop.yaml", "key: ${{ key }}")
+    pure.write("seeds/configs/.metadata.yml", f"metadata:\n- {item}")
+    pure.write("seeds/values.yaml", "key: {secret: true}")
+    program = (
+        "import nacos_core; print(nacos_core.connect(offline_folder='seeds').config.live('shop.yaml', dict).value)"
+    )
+    assert pure.python("-c", program).out == "{'key': 'stand-in-for-key'}\n"
 
 
 APPLICATION = """

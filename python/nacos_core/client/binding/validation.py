@@ -4,6 +4,7 @@ import inspect
 import re
 import sys
 from collections.abc import Callable, Mapping
+from enum import Enum
 from functools import partial
 from pathlib import PurePath
 from typing import Any, Final, cast
@@ -74,6 +75,7 @@ def remove_options(document: object) -> set[str]:
 
 def _validate_with_msgspec(schema: type, twins: Twins | None, document: object) -> object:
     try:
+        document = _number_members(document)
         value = msgspec.convert(document, twins.schema if twins else schema, strict=False, dec_hook=_convert_other)
         return twins.restore(value) if twins else value
     except msgspec.ValidationError as error:
@@ -82,11 +84,23 @@ def _validate_with_msgspec(schema: type, twins: Twins | None, document: object) 
         raise InvalidSettings(text) from None
 
 
+def _number_members(value: object) -> object:
+    """Replace the members of enums with numbers by these. msgspec takes only those of an ``IntEnum`` as they are."""
+    if type(value) is dict:
+        return {_number_members(key): _number_members(each) for key, each in value.items()}
+    if type(value) is list:
+        return list(map(_number_members, value))
+    return value.value if isinstance(value, Enum) and isinstance(value.value, int) else value
+
+
 def _convert_other(kind: type, value: object) -> object:
     if isinstance(kind, type) and issubclass(kind, PurePath) and isinstance(value, str):
         return kind(value)
     if is_of_pydantic(kind):
-        return _validate_with_pydantic(kind, value)
+        try:
+            return _validate_with_pydantic(kind, value)
+        except InvalidSettings as error:  # msgspec adds the place
+            raise InvalidSettings(str(error).removeprefix("settings: ")) from None
     raise TypeError(f"Cannot create a {getattr(kind, '__name__', kind)}")
 
 
