@@ -22,6 +22,7 @@ from nacos_core.consensus.distro.routes import Routes
 from simulation.distro import DistroSimulation, node
 from simulation.distro.clients import ClientProfile
 from simulation.distro.faults import FaultProfile
+from simulation.distro.http_workers import WORKERS_COUNT_MAX
 from simulation.distro.world import DistroProfile
 from simulation.links import LinkProfile
 from simulation.mutation import rewrite
@@ -241,8 +242,9 @@ class ForgetsAnswerTimes(RecordsProxy):
 REQUEST = node.Process.request
 
 
-def _remove_as_operator(self: node.Process, method: str, path: str, *more: Any) -> None:
-    REQUEST(self, method, "/nacos/v3/admin/ns/instance" if method == "DELETE" else path, *more)
+def _deregister_all(self: node.Process, method: str, *more: Any) -> None:
+    for _ in range(WORKERS_COUNT_MAX if method == "DELETE" else 1):
+        REQUEST(self, method, *more)
 
 
 def _hide_removals_from_owner(patcher: pytest.MonkeyPatch) -> None:
@@ -350,7 +352,7 @@ MUTANTS = [
     Mutant("a short silence counts as an end", method(Members, "ended", _end_by_silence), reloads, 40, SHARED),
     Mutant("a deregistration outlasts an answer", wrong_records(IgnoresAnswers), false_ends, 40, SHARED),
     Mutant("an earlier worker counts as a moved client", wrong_records(ForgetsAnswerTimes), naps, 40, SHARED),
-    Mutant("one worker deregisters for all", method(node.Process, "request", _remove_as_operator), pools, 5, SHARED),
+    Mutant("one worker deregisters for all", method(node.Process, "request", _deregister_all), pools, 5, SHARED),
     Mutant("a single node ignores its pause", wrong_records(NeverPaused), lone_pauses, 5, (*MOVING, *PAUSES)),
     Mutant("a pause counts as missing heartbeats", wrong_records(NeverPaused), lone_pauses_with_beats, 10, PAUSES),
     Mutant("an owner does not learn of a removal", _hide_removals_from_owner, false_ends, 40, ("Living Owners Win",)),
