@@ -16,12 +16,13 @@ from support.slow import slow_after
 
 SEEDS = range(1, 251)
 CLOCK_STEP_AND_REPLACED_COPY = [pytest.param(seed, marks=pytest.mark.thorough) for seed in (1156, 1254)]
+LATE_READ_OF_AN_ENDED_NODE = pytest.param(1981, marks=pytest.mark.thorough)
 CLEAN_SEEDS_COUNT = 5
 WORLDS = worlds_of(MUTANTS)
 
 
 @pytest.mark.sweep(1)
-@pytest.mark.parametrize("seed", [*slow_after(3, SEEDS), *CLOCK_STEP_AND_REPLACED_COPY])
+@pytest.mark.parametrize("seed", [*slow_after(3, SEEDS), *CLOCK_STEP_AND_REPLACED_COPY, LATE_READ_OF_AN_ENDED_NODE])
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
     replay = f"python -m simulation --level distro --seed {seed} --minutes 1"

@@ -77,6 +77,7 @@ class Facts:
         self.instances: dict[Key, Instance] = {}
         self.owners: dict[int, tuple[str, int]] = {}
         """The node and incarnation that accepted each registration."""
+        self.accepted_at: dict[int, float] = {}
         self.orphans: dict[int, Orphan] = {}
         """By version. Only registrations over connections, whose clients may return within the grace period."""
         self._timeline = timeline
@@ -98,6 +99,7 @@ class Facts:
         instance.registrations.append(registration)
         instance.last_version = max(instance.last_version, version)
         self.owners[version] = (process.node_id, process.incarnation)
+        self.accepted_at[version] = now
         return registration
 
     def end(self, registration: Registration, *, is_silent: bool = False) -> None:

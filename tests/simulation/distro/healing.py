@@ -7,7 +7,7 @@ from nacos_core import limits
 from nacos_core._core import Hub
 from simulation.distro.clients import Client, Subscriber
 from simulation.distro.cluster import Cluster
-from simulation.distro.facts import Facts
+from simulation.distro.facts import Facts, Key
 from simulation.distro.invariants import GONE_ADDRESS_SECONDS
 from simulation.distro.node import Listing, Process, Shown
 from simulation.invariants import Violation
@@ -79,9 +79,20 @@ class Healing:
         listing = process.lists.get(service, {})
         living = {address: shown for address, shown in listing.items() if not self._facts.is_over((service, address))}
         # After a clock jump, an older registration of a dead node may hide the newer one until it is dropped.
-        if not self._cluster.has_jumped:
-            return living
-        return {address: Shown(0, shown.healthy) for address, shown in living.items()}
+        if self._cluster.has_jumped:
+            return {address: Shown(0, shown.healthy) for address, shown in living.items()}
+        return {address: self._skip_late_read((service, address), shown) for address, shown in living.items()}
+
+    def _skip_late_read(self, key: Key, shown: Shown) -> Shown:
+        """Return the registration that one of an ended node hides, because that node has read it after a pause.
+
+        Each node drops the old one at the end of its own grace period, so they differ for a moment.
+        """
+        facts, live = self._facts, self._facts.live(key)
+        if live is None or shown.version >= live.version or facts.accepted_at.get(shown.version, 0.0) <= live.since:
+            return shown
+        running = {(each.node_id, each.incarnation) for each in self._cluster.processes()}
+        return shown if facts.owners[shown.version] in running else Shown(live.version, shown.healthy)
 
     @staticmethod
     def _digest(hub: Hub, node_id: str, incarnation: int) -> bytes:
