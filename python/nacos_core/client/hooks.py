@@ -12,9 +12,9 @@ import _socket
 import _thread
 import atexit
 import os
+import select
 import sys
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import Context
@@ -197,7 +197,7 @@ def _park(loop: Loop) -> None:
     until = monotonic_seconds() + _PAUSE_SECONDS
     with suppress(OSError):
         while reading.recv(1, _socket.MSG_PEEK | _socket.MSG_DONTWAIT) and monotonic_seconds() < until:
-            original(time, "sleep")(_POLL_SECONDS)
+            original(select, "select")([], [], [], _POLL_SECONDS)  # gevent must not switch to another greenlet
 
 
 def _end_parking() -> None:
